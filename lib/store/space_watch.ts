@@ -11,8 +11,11 @@ import { type Ask, askNow, Question } from "./asking.ts";
 import type { DataDirs } from "./data_dirs.ts";
 
 const EVERY: Millis = 1000;
-/** While we write nothing, a look waits this long, unless others could fill the disk sooner. */
-const IDLE = { ms: 10_000, bytesPerMs: 1 << 20 };
+/**
+ * A look costs more than a hundred reads. So it holds for `ms`, unless we write `ownBytes`, or
+ * others could fill the disk sooner at `bytesPerMs`.
+ */
+const TRUSTED = { ms: 10_000, ownBytes: 256 * 1024, bytesPerMs: 1 << 20 };
 /** Clients and probes wait for the end of a shortage. */
 const EVERY_WHILE_LOW: Millis = 250;
 /** Writes are accepted again when the free space is this many times the reserve. */
@@ -39,8 +42,9 @@ export class SpaceWatch {
   #obstacle: DiskObstacle | null = null;
   #isLow = false;
   #next: Millis = 0;
-  /** By how much the next look is put off until we write. */
-  #idleMs: Millis = 0;
+  #trustedUntil: Millis = 0;
+  /** Since the latest look. */
+  #writtenBytes = 0;
 
   constructor(disk: Disk, reserve: number, ask: Ask = askNow(disk)) {
     this.#disk = disk;
@@ -58,24 +62,25 @@ export class SpaceWatch {
   }
 
   get deadline(): Millis {
-    return this.#next + this.#idleMs;
+    return this.#writtenBytes > 0 ? this.#next : Math.max(this.#next, this.#trustedUntil);
   }
 
-  wrote(): void {
-    this.#idleMs = 0;
+  wrote(bytes: number): void {
+    this.#writtenBytes += bytes;
   }
 
   /** Checks the space when it is time, and calls `changed` when the result has changed. */
   tick(now: Millis, dirs: DataDirs, changed: (isLow: boolean, free: number) => void): void {
     if (now < this.deadline) return;
-    this.#idleMs = 0;
     this.#next = now + (this.#isLow ? EVERY_WHILE_LOW : EVERY);
+    if (now < this.#trustedUntil && this.#writtenBytes < TRUSTED.ownBytes) return;
+    this.#trustedUntil = this.#writtenBytes = 0;
     // While the folder of the snapshots hangs, the log goes on, and may fill its own disk.
     const isHeldUp = this.#freeQuestion.isOpen && dirs.snapshots !== dirs.logs;
     (isHeldUp ? this.#logsQuestion : this.#freeQuestion).renew(dirs, () => {
       const free = this.#least;
-      const safeMs = Math.min(IDLE.ms, (free - this.relief) / IDLE.bytesPerMs);
-      this.#idleMs = Number.isFinite(free) ? Math.max(0, safeMs - EVERY) : 0;
+      const safeMs = Math.min(TRUSTED.ms, (free - this.relief) / TRUSTED.bytesPerMs);
+      if (Number.isFinite(free)) this.#trustedUntil = now + safeMs;
       const isLow = this.#isLow ? free < this.relief : free < this.reserve;
       if (isLow === this.#isLow) return;
       this.#isLow = isLow;

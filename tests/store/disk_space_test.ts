@@ -112,7 +112,7 @@ describe("the space watch", () => {
     assert.deepEqual(heard, [true, false]);
   });
 
-  it("looks seldom only while nothing is written and the disk cannot fill up in between", () => {
+  it("wakes seldom only while nothing is written and the disk cannot fill up in between", () => {
     for (
       const [gib, writes, nextMs] of [[100, false, 10_000], [100, true, 1000], [4, false, 4096], [
         0.5,
@@ -124,10 +124,35 @@ describe("the space watch", () => {
       disk.freeBytes = gib * 2 ** 30 + 1250;
       const watch = new SpaceWatch(disk, 1000);
       watch.tick(0, dirs, assert.fail);
-      if (writes) watch.wrote();
+      if (writes) watch.wrote(100);
       assert.equal(watch.deadline, nextMs);
     }
   });
+
+  for (
+    const [gib, bytesPerSecond, noticedAt] of [
+      [100, 0, 10_000],
+      [100, 10_000, 10_000],
+      [100, 100_000, 3000],
+      [100, 1_000_000, 1000],
+      [3.5, 10_000, 4000],
+      [0.5, 10_000, 1000],
+    ]
+  ) {
+    it(`notices after ${noticedAt} ms that ${gib} GiB are gone, at ${bytesPerSecond} B/s`, () => {
+      const disk = new MemoryDisk();
+      disk.freeBytes = gib * 2 ** 30;
+      const watch = new SpaceWatch(disk, 1000);
+      let now = 0;
+      watch.tick(now, dirs, assert.fail);
+      disk.freeBytes = 999;
+      while (!watch.isLow && now < 60_000) {
+        watch.wrote(bytesPerSecond);
+        watch.tick(now += 1000, dirs, () => {});
+      }
+      assert.equal(now, noticedAt);
+    });
+  }
 
   it("notices a low disk of the log while the folder of the snapshots hangs", () => {
     const disk = new MemoryDisk();
