@@ -39,7 +39,7 @@ export class Usage {
 
   /** How full a limit is for clients, from 0 to 1. The tree cannot take their share of it. */
   shareForClients(limit: "budgetBytes" | "heapBytes"): number {
-    const all = this.#limits[limit];
+    const all = limit === "heapBytes" ? this.#limits.heapBytes : this.#limits.budgetBytes;
     const tree = limit === "heapBytes" ? this.#tree.heapBytes : this.#treeBytes;
     const clients = limit === "heapBytes" ? this.#clientHeapBytes : this.#clientBytes;
     return Math.min(tree / all, 1 - CLIENT_SHARE) + clients / all;

@@ -22,6 +22,9 @@ interface Period {
   readonly counts: Counts;
 }
 
+/** The counts that decide whether a row keeps its name. */
+type Sums = Pick<Counts, "cost" | "errors" | "watchesSet">;
+
 class Row {
   /** Oldest first. Only those in which something happened. */
   periods: Period[] = [];
@@ -54,13 +57,16 @@ class Row {
     entry.note ||= this.note;
   }
 
-  sumSince(first: number, key: keyof Counts): number {
+  sumsSince(first: number): Sums {
     const { periods } = this;
-    let sum = 0;
+    const sums = { cost: 0, errors: 0, watchesSet: 0 };
     for (let i = periods.length - 1; i >= 0 && periods[i].number >= first; i--) {
-      sum += periods[i].counts[key];
+      const { cost, errors, watchesSet } = periods[i].counts;
+      sums.cost += cost;
+      sums.errors += errors;
+      sums.watchesSet += watchesSet;
     }
-    return sum;
+    return sums;
   }
 }
 
@@ -107,7 +113,7 @@ export class Ledger {
   read(first: number, rowsMax = Infinity): { entries: Entry[]; slack: number } {
     const all = this.#ranked(first).filter(({ cost }) => cost > 0);
     const room = all.length > rowsMax ? Math.ceil(rowsMax * 3 / 4) : all.length;
-    const { own, rest } = divided(all, first, room);
+    const { own, rest } = divided(all, room);
     const ranked = [...own, ...rest];
     const names = [...own.map(({ name }) => name), ...this.#widerNames(rest, rowsMax - room)];
     const sums = new Map<string, Entry>();
@@ -117,28 +123,29 @@ export class Ledger {
       ranked[i].row.addTo(entry, first);
     });
     const entries = [...sums.values()].sort((a, b) => b.recent.cost - a.recent.cost);
-    return { entries, slack: this.#slack.sumSince(first, "cost") + (rest.at(0)?.cost ?? 0) };
+    return { entries, slack: this.#slack.sumsSince(first).cost + (rest.at(0)?.cost ?? 0) };
   }
 
   /** The names without a cost since the period `first`, each with its earlier writes. */
   *idleSince(first: number): Iterable<[name: string, totalWrites: number]> {
     for (const [name, row] of this.#rows) {
-      if (row.sumSince(first, "cost") === 0) yield [name, row.totalWrites];
+      if (row.sumsSince(first).cost === 0) yield [name, row.totalWrites];
     }
   }
 
   #ranked(first: number): Ranked[] {
-    return Array.from(
-      this.#rows,
-      ([name, row]) => ({ name, row, cost: row.sumSince(first, "cost") }),
-    )
-      .sort((a, b) => b.cost - a.cost);
+    const ranked: Ranked[] = [];
+    this.#rows.forEach((row, name) => {
+      const { cost, errors, watchesSet } = row.sumsSince(first);
+      ranked.push({ name, row, cost, errors, watchesSet });
+    });
+    return ranked.sort((a, b) => b.cost - a.cost);
   }
 
   /** Frees half of the rows. A smaller part would make this happen more often. */
   #makeRoom(period: number): void {
     const first = period - this.#kept + 1;
-    const cheap = divided(this.#ranked(first), first, this.#rowsMax >> 1).rest;
+    const cheap = divided(this.#ranked(first), this.#rowsMax >> 1).rest;
     this.addSlack(period, cheap[0].cost);
     for (const { name } of cheap) this.#rows.delete(name);
     this.#widerNames(cheap, this.#rowsMax >> 3)
@@ -156,25 +163,22 @@ const RESERVED_SHARE = 1 / 5;
 /** Chooses `room` rows that keep their names. Both lists stay in the order of `ranked`. */
 function divided(
   ranked: readonly Ranked[],
-  first: number,
   room: number,
 ): { own: readonly Ranked[]; rest: readonly Ranked[] } {
   if (ranked.length <= room) return { own: ranked, rest: [] };
-  const most = (key: keyof Counts): Ranked[] =>
-    ranked.filter(({ row }) => row.sumSince(first, key) > 0)
-      .sort((a, b) => b.row.sumSince(first, key) - a.row.sumSince(first, key))
+  const most = (countOf: (one: Ranked) => number): Ranked[] =>
+    ranked.filter((one) => countOf(one) > 0).sort((a, b) => countOf(b) - countOf(a))
       .slice(0, Math.floor(room * RESERVED_SHARE));
-  const reserved = new Set([...most("errors"), ...most("watchesSet")]);
+  const reserved = new Set([...most((one) => one.errors), ...most((one) => one.watchesSet)]);
   let left = room - reserved.size;
   const [own, rest]: Ranked[][] = [[], []];
   for (const one of ranked) (reserved.has(one) || left-- > 0 ? own : rest).push(one);
   return { own, rest };
 }
 
-interface Ranked {
+interface Ranked extends Readonly<Sums> {
   readonly name: string;
   readonly row: Row;
-  readonly cost: number;
 }
 
 function rowIn(rows: Map<string, Row>, name: string): Row {
