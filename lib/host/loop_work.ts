@@ -17,9 +17,10 @@ export const loopWork = {
   /** Open streams of the runtime above our links: TLS and HTTP. They work in microtasks. */
   streams: 0,
   /** The poller replaces this. */
-  queue: (task: () => void): void => void setImmediate(() => (task(), loopWork.afterWork())),
+  queue: (task: () => void): void =>
+    void setImmediate(() => (task(), loopWork.afterWork(performance.now()))),
   /** For upkeep that only work makes necessary. Called after tasks, alarms and received bytes. */
-  afterWork: (): void => {},
+  afterWork: (_now: Millis): void => {},
 };
 
 /** Runs `task` after all events that are ready now. */
@@ -83,7 +84,7 @@ function fired(): void {
   timerAt = NaN;
   try {
     ringAlarms(performance.now());
-    loopWork.afterWork();
+    loopWork.afterWork(performance.now());
   } finally {
     needTimer(isTimerNeeded);
   }

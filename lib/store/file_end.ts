@@ -1,6 +1,7 @@
 // How a file ends that this server has written. needed_files.ts recognizes the file by that.
 
 import type { Zxid } from "../base/ids.ts";
+import { Blocks } from "../codec/blocks.ts";
 
 /** Enough for the digest of a txn, and for the last checksum of a snapshot. */
 export const TAIL_BYTES = 32;
@@ -17,6 +18,8 @@ export interface LogEnding extends FileEnd {
   readonly lastZxid: Zxid;
 }
 
+/** Each flush of a log takes a tail. */
+const tails = new Blocks(64 * TAIL_BYTES);
+
 /** A copy of the last bytes. */
-export const tailOf = (bytes: Uint8Array): Uint8Array =>
-  Uint8Array.prototype.slice.call(bytes, -TAIL_BYTES); // a Buffer's own `slice` does not copy
+export const tailOf = (bytes: Uint8Array): Uint8Array => tails.copy(bytes.subarray(-TAIL_BYTES));

@@ -117,8 +117,8 @@ export class RecordPages {
     const record = this.#free[page];
     this.#free[page] = this.word(record, 0);
     if (this.#free[page] === 0) this.#room.pop();
-    const first = this.start(record) >> 2;
-    this.#ints[record >>> PAGE_BITS].fill(0, first, first + this.#words);
+    // `fill` would call the runtime.
+    for (let field = 0; field < this.#words; field++) this.setWord(record, field, 0);
     return record;
   }
 

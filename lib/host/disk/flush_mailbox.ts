@@ -43,7 +43,8 @@ export class FlushMailbox {
 
   /** For at most {@link SHORT_FLUSH} bytes, when all earlier calls of the thread are answered. */
   write(id: number, handle: number, bytes: Uint8Array, at: number): void {
-    this.#call.set([id, handle, at, bytes.length]);
+    const call = this.#call;
+    [call[0], call[1], call[2], call[3]] = [id, handle, at, bytes.length]; // `set` calls the runtime
     this.#bytes.set(bytes);
     Atomics.or(this.#state, 0, ASKED);
     if (this.#isServed) Atomics.notify(this.#state, 0);

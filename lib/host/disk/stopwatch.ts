@@ -7,33 +7,28 @@
 
 import process from "node:process";
 import { setTimeout } from "node:timers";
+import type { Alarm } from "../../base/alarms.ts";
 import type { Millis } from "../../ports.ts";
-import { HostClock } from "../clock.ts";
+import { setAlarm } from "../loop_work.ts";
 
 /** At most this much of each pause counts for the disk. It is far below what `status` calls slow. */
 const LOOK_MS: Millis = 20;
 /** The signal that continues a process reaches its listener within this time. */
 const SIGNAL_MS: Millis = 10;
 
-const clock = new HostClock();
+const nextLook: Alarm = { due: Infinity, place: 0, ring: look };
 let callsUnderWay = 0;
-/** When the next look is due; null without a timer. */
-let due: Millis | null = null;
 /** The sum of the times by which looks came late. */
 let lostMs: Millis = 0;
 let continuedAt: Millis = -Infinity;
 
 /** A clock that stands still while a look is overdue. */
-const witnessed = (): Millis => Math.min(performance.now(), due ?? Infinity) - lostMs;
-
-function lookLater(): void {
-  due = performance.now() + LOOK_MS;
-  clock.wakeAt(due, look);
-}
+const witnessed = (now: Millis): Millis => Math.min(now, nextLook.due) - lostMs;
 
 function look(): void {
-  lostMs = performance.now() - witnessed();
-  lookLater();
+  const now = performance.now();
+  lostMs = now - witnessed(now);
+  setAlarm(nextLook, now + LOOK_MS);
 }
 
 /**
@@ -41,12 +36,12 @@ function look(): void {
  * thread has measured if there is one. It returns the time that the disk took.
  */
 export function startStopwatch(): (callMs?: Millis) => Millis {
-  callsUnderWay += 1;
-  if (due === null) lookLater();
-  const begun = witnessed();
+  const now = performance.now();
+  if (callsUnderWay++ === 0) setAlarm(nextLook, now + LOOK_MS);
+  const begun = witnessed(now);
   return (callMs = Infinity) => {
-    const took = Math.min(callMs, witnessed() - begun);
-    if (--callsUnderWay === 0) clock.wakeAt(due = null, look);
+    const took = Math.min(callMs, witnessed(performance.now()) - begun);
+    if (--callsUnderWay === 0) setAlarm(nextLook, Infinity);
     return took;
   };
 }

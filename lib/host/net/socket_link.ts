@@ -90,7 +90,7 @@ export class SocketLink implements Link {
       // A Uint8Array, because slice() of the runtime's Buffer does not copy.
       this.#handler?.bytes(new Uint8Array(chunk.buffer, chunk.byteOffset, chunk.byteLength));
       if (chunk.length >= LONG_CHUNK_BYTES) this.#takeTurns(chunk.length);
-      loopWork.afterWork();
+      loopWork.afterWork(performance.now());
     });
     socket.on("end", () => {
       if (this.#hasEnded || this.#isOver) return;

@@ -58,7 +58,7 @@ export class GarbageWatch {
 
   start(): void {
     if (trims()) process.on("SIGUSR2", () => {}); // the signal must never end the process
-    loopWork.afterWork = () => this.worked(performance.now());
+    loopWork.afterWork = (now) => this.worked(now);
   }
 
   /** Only work makes garbage, so the watch needs no timer. */

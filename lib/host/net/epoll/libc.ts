@@ -193,13 +193,13 @@ export class Libc {
 
   /** The number of bytes that were read; 0 if the other side sends no more. */
   receive(handle: number, into: Uint8Array): number {
-    return this.#result(this.#c.recv(handle, into, BigInt(into.byteLength), 0));
+    return this.#result(this.#c.recv(handle, into, sizeOf(into), 0));
   }
 
   /** The number of bytes that the system has taken. With `hasMore`, they wait for the next call. */
   send(handle: number, bytes: Uint8Array, hasMore = false): number {
     const flags = hasMore ? MSG_NOSIGNAL | MSG_MORE : MSG_NOSIGNAL;
-    return this.#result(this.#c.send(handle, bytes, BigInt(bytes.byteLength), flags));
+    return this.#result(this.#c.send(handle, bytes, sizeOf(bytes), flags));
   }
 
   stopSending(handle: number): number {
@@ -280,6 +280,9 @@ export class Libc {
     return { host: String.fromCharCode(...text.subarray(0, text.indexOf(0))), port };
   }
 }
+
+/** Only a number of 32 bits becomes a bigint without a call into the runtime. */
+const sizeOf = (bytes: Uint8Array): bigint => BigInt(bytes.length >>> 0);
 
 const familyOf = (host: string): number => host.includes(":") ? AF_INET6 : AF_INET;
 

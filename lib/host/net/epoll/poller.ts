@@ -86,6 +86,7 @@ export class Poller {
   #passAt: Millis = 0;
   #signalsAt: Millis = 0;
   #eventAt: Millis = -Infinity;
+  #eventsEndedAt: Millis = 0;
   /** Without an event until then, a thread takes over the wait. */
   #restAt: Millis = 0;
   /** A turn is under way, or is scheduled. */
@@ -219,7 +220,7 @@ export class Poller {
     }
     if (hasOldEvents || this.#count === EVENTS_MAX) this.#tryUrgent();
     this.#handleEvents();
-    const now = performance.now();
+    const now = this.#eventsEndedAt = performance.now();
     if (this.#count > 0) {
       // An event that comes alone is not worth a wait for the next.
       if (now - this.#eventAt < LIKELY) this.#restAt = now + LIKELY;
@@ -246,7 +247,7 @@ export class Poller {
 
   /** How long the next turn may wait. Null: the runtime gets its loop back. */
   #nextWait(): Millis | null {
-    loopWork.afterWork();
+    loopWork.afterWork(this.#eventsEndedAt);
     const now = performance.now();
     const hasWork = this.#tasks.size > 0 || this.#next < this.#count;
     const mayHold = this.#sockets > 0 && loopWork.awaited === 0;
