@@ -8,7 +8,6 @@
 
 import process from "node:process";
 import { Worker } from "node:worker_threads";
-import type { Millis } from "../../ports.ts";
 import { awaited } from "../loop_work.ts";
 import type { Bell } from "../net/epoll/poller.ts";
 import { canStartThread } from "../system/process.ts";
@@ -31,9 +30,6 @@ const program = (): string => `
   const layout = ${JSON.stringify(MAILBOX_LAYOUT)};
   (${serveRequests})(parentPort, fs, calls, ${serveMailbox}, layout, ${SLOW_FLUSH});
 `;
-
-/** For each write through the mailbox, which has one at a time. Other calls count from 1. */
-const MAILBOX_ID = 0;
 
 /** Null: the driver has the pool. */
 const threads = new Map<Driver, FileThread | null>();
@@ -60,11 +56,9 @@ export function ringAfterFlushes(bell: Bell, done: () => void): void {
 
 class FileThread {
   readonly #worker = new Worker(new URL(`data:text/javascript,${encodeURIComponent(program())}`));
-  /** The messages that are not answered yet. */
+  /** The calls that are not answered yet. */
   readonly #open = new Map<number, Ended<unknown>>();
   #lastId = 0;
-  /** The write in the mailbox. */
-  #quickCall: Ended<unknown> | null = null;
   #quickWay: { readonly mailbox: FlushMailbox; readonly bell: Bell } | null = null;
   /** A thread in a slow flush would delay the other calls, so those flushes go on to its pool. */
   #isSlow = false;
@@ -82,8 +76,8 @@ class FileThread {
       if (error !== null) return;
       const mailbox = new FlushMailbox(
         bell,
-        (memory) => this.#worker.postMessage([MAILBOX_ID, "mailbox", [memory]] satisfies Request),
-        (_, callMs) => this.#quickCallEnded(null, callMs),
+        (memory) => this.#worker.postMessage([0, "mailbox", [memory]] satisfies Request),
+        (id, callMs) => this.#answered([id, null, undefined, callMs]),
       );
       this.#quickWay = { mailbox, bell };
     });
@@ -107,21 +101,17 @@ class FileThread {
       ended(error, undefined, callMs);
     };
     const isQuick = flushes && bytes.length <= SHORT_FLUSH && !this.#isSlow;
-    const isBusy = this.#open.size > 0 || this.#quickCall !== null;
-    if (this.#quickWay === null || !isQuick || at === null || isBusy) {
+    if (this.#quickWay === null || !isQuick || at === null || this.#open.size > 0) {
       const { buffer } = new Uint8Array(bytes); // a copy, since the caller keeps its memory
       return this.#post("write", [handle, buffer, at, flushes], written, [buffer]);
     }
-    this.#quickCall = written;
-    this.#quickWay.bell.expect(true);
-    this.#quickWay.mailbox.write(MAILBOX_ID, handle, bytes, at);
-  }
-
-  #quickCallEnded(error: unknown, callMs?: Millis): void {
-    const ended = this.#quickCall;
-    this.#quickCall = null;
-    this.#quickWay?.bell.expect(false);
-    ended?.(error, undefined, callMs);
+    const { mailbox, bell } = this.#quickWay;
+    bell.expect(true);
+    this.#open.set(++this.#lastId, (...result) => {
+      bell.expect(false);
+      written(...result);
+    });
+    mailbox.write(this.#lastId, handle, bytes, at);
   }
 
   #post(name: Request[1], args: unknown[], ended: Ended<unknown>, moved?: ArrayBuffer[]): void {
@@ -132,7 +122,6 @@ class FileThread {
   }
 
   #answered([id, error, result, callMs]: Exclude<Answer, number>): void {
-    if (id === MAILBOX_ID) return this.#quickCallEnded(error, callMs);
     const ended = this.#open.get(id);
     this.#open.delete(id);
     ended?.(error, result instanceof ArrayBuffer ? new Uint8Array(result) : result, callMs);
