@@ -42,8 +42,8 @@ export class SpaceWatch {
   #obstacle: DiskObstacle | null = null;
   #isLow = false;
   #next: Millis = 0;
-  #trustedUntil: Millis = 0;
-  /** Since the latest look. */
+  /** When the latest look began that has an answer, and what we have written since. */
+  #lookedAt: Millis = -Infinity;
   #writtenBytes = 0;
 
   constructor(disk: Disk, reserve: number, ask: Ask = askNow(disk)) {
@@ -74,13 +74,12 @@ export class SpaceWatch {
     if (now < this.deadline) return;
     this.#next = now + (this.#isLow ? EVERY_WHILE_LOW : EVERY);
     if (now < this.#trustedUntil && this.#writtenBytes < TRUSTED.ownBytes) return;
-    this.#trustedUntil = this.#writtenBytes = 0;
+    this.#writtenBytes = 0;
     // While the folder of the snapshots hangs, the log goes on, and may fill its own disk.
     const isHeldUp = this.#freeQuestion.isOpen && dirs.snapshots !== dirs.logs;
     (isHeldUp ? this.#logsQuestion : this.#freeQuestion).renew(dirs, () => {
       const free = this.#least;
-      const safeMs = Math.min(TRUSTED.ms, (free - this.relief) / TRUSTED.bytesPerMs);
-      if (Number.isFinite(free)) this.#trustedUntil = now + safeMs;
+      if (Number.isFinite(free)) this.#lookedAt = now;
       const isLow = this.#isLow ? free < this.relief : free < this.reserve;
       if (isLow === this.#isLow) return;
       this.#isLow = isLow;
@@ -117,6 +116,11 @@ export class SpaceWatch {
       isEarly: true,
       hint: `free ${size + this.reserve - free} bytes; the log is still being written`,
     });
+  }
+
+  /** Probes and metrics ask the disk too, and a lower answer ends the trust sooner. */
+  get #trustedUntil(): Millis {
+    return this.#lookedAt + Math.min(TRUSTED.ms, (this.#least - this.relief) / TRUSTED.bytesPerMs);
   }
 
   get #least(): number {

@@ -154,6 +154,18 @@ describe("the space watch", () => {
     });
   }
 
+  it("trusts its last look no longer when a probe has found the disk low", () => {
+    const disk = new MemoryDisk();
+    disk.freeBytes = 100 * 2 ** 30;
+    const watch = new SpaceWatch(disk, 1000);
+    watch.tick(0, dirs, assert.fail);
+    disk.freeBytes = 999;
+    watch.free(dirs);
+    assert.equal(watch.deadline, 1000);
+    watch.tick(1000, dirs, () => {});
+    assert.ok(watch.isLow);
+  });
+
   it("notices a low disk of the log while the folder of the snapshots hangs", () => {
     const disk = new MemoryDisk();
     const asked = [];
