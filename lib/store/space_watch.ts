@@ -42,7 +42,7 @@ export class SpaceWatch {
   #obstacle: DiskObstacle | null = null;
   #isLow = false;
   #next: Millis = 0;
-  /** When the latest look began that has an answer, and what we have written since. */
+  /** When the latest look began, if it has found room; and what we have written since. */
   #lookedAt: Millis = -Infinity;
   #writtenBytes = 0;
 
@@ -69,6 +69,11 @@ export class SpaceWatch {
     this.#writtenBytes += bytes;
   }
 
+  /** The next look is due within a second, however much room the last one has found. */
+  distrust(): void {
+    this.#lookedAt = -Infinity;
+  }
+
   /** Checks the space when it is time, and calls `changed` when the result has changed. */
   tick(now: Millis, dirs: DataDirs, changed: (isLow: boolean, free: number) => void): void {
     if (now < this.deadline) return;
@@ -79,8 +84,8 @@ export class SpaceWatch {
     const isHeldUp = this.#freeQuestion.isOpen && dirs.snapshots !== dirs.logs;
     (isHeldUp ? this.#logsQuestion : this.#freeQuestion).renew(dirs, () => {
       const free = this.#least;
-      if (Number.isFinite(free)) this.#lookedAt = now;
       const isLow = this.#isLow ? free < this.relief : free < this.reserve;
+      this.#lookedAt = Number.isFinite(free) && !isLow ? now : -Infinity;
       if (isLow === this.#isLow) return;
       this.#isLow = isLow;
       this.#next = now + (isLow ? EVERY_WHILE_LOW : EVERY);

@@ -102,6 +102,12 @@ export class TestMember implements EmbeddedServer {
     return this.#run.isListening;
   }
 
+  fillDisk(): void {
+    this.isDiskFull = true;
+    this.peer.store.distrustSpace(); // or the test would wait up to 10 s
+    this.peer.busy(); // the end of a turn sets the alarm
+  }
+
   /** Why the server has ended by itself; null when it has not. */
   get failure(): string | null {
     return this.#run.failure;

@@ -234,7 +234,7 @@ export class Testbed implements Orders {
   fillDisk(member?: number): Promise<Obeyed> {
     return this.#obey(async () => {
       const members = this.#chosen(member);
-      for (const each of members) each.isDiskFull = true;
+      for (const each of members) each.fillDisk();
       await this.#settle();
       return `the disk of ${namesOf(members)} is full; ${this.#leaderText()}`;
     });

@@ -87,6 +87,8 @@ describe("with low disk space", () => {
   });
 });
 
+const ROOMY = 100 * 2 ** 30;
+
 describe("the space watch", () => {
   const dirs = { snapshots: "/s", logs: "/l" };
 
@@ -154,17 +156,25 @@ describe("the space watch", () => {
     });
   }
 
-  it("trusts its last look no longer when a probe has found the disk low", () => {
-    const disk = new MemoryDisk();
-    disk.freeBytes = 100 * 2 ** 30;
-    const watch = new SpaceWatch(disk, 1000);
-    watch.tick(0, dirs, assert.fail);
-    disk.freeBytes = 999;
-    watch.free(dirs);
-    assert.equal(watch.deadline, 1000);
-    watch.tick(1000, dirs, () => {});
-    assert.ok(watch.isLow);
-  });
+  for (
+    const [when, before, after, learn, dueMs] of [
+      ["a probe has found the disk low", ROOMY, 999, (watch) => watch.free(dirs), 1000],
+      ["a probe has found room again", 999, ROOMY, (watch) => watch.free(dirs), 250],
+      ["it is told of a change", ROOMY, 999, (watch) => watch.distrust(), 1000],
+    ]
+  ) {
+    it(`looks again soon when ${when}`, () => {
+      const disk = new MemoryDisk();
+      disk.freeBytes = before;
+      const watch = new SpaceWatch(disk, 1000);
+      watch.tick(0, dirs, () => {});
+      disk.freeBytes = after;
+      learn(watch);
+      assert.equal(watch.deadline, dueMs);
+      watch.tick(dueMs, dirs, () => {});
+      assert.equal(watch.isLow, after < 1000);
+    });
+  }
 
   it("notices a low disk of the log while the folder of the snapshots hangs", () => {
     const disk = new MemoryDisk();

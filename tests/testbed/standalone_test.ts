@@ -3,6 +3,7 @@
 import assert from "node:assert/strict";
 import { existsSync } from "node:fs";
 import { after, before, describe, it } from "node:test";
+import { SpaceWatch } from "../../lib/store/space_watch.ts";
 import { client, connect, OpCode, OPEN_ACL, startServer } from "../../mod.ts";
 import { clientOf } from "./testbed_client.ts";
 import { unbroken, until } from "../support/until.ts";
@@ -112,6 +113,13 @@ describe("a standalone server", () => {
     await server.heal();
     await zk.create("/big");
     await zk.close();
+  });
+
+  it("looks at its disk within a second of that order, however roomy it was", async (t) => {
+    const distrust = t.mock.method(SpaceWatch.prototype, "distrust");
+    await server.fillDisk();
+    await server.heal();
+    assert.equal(distrust.mock.callCount(), 1);
   });
 
   it("stops, and starts at the same address with its data", async () => {
