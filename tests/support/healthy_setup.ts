@@ -104,8 +104,9 @@ export async function trySetup(setup: ReturnType<typeof drawSetup>) {
     assert.equal(err, "");
     const { verdict, members, unknown, mayStop } = JSON.parse(out);
     // Checks need `mntr`, or an AdminServer at a known port. A no has no unchecked ones.
-    const isUnsure = setup.words !== "*" && (!setup.hasAdmin || isIpv6) &&
-      mayStop.unchecked.length > 0;
+    // Behind the slow proxy, the AdminServer names another client port, so it may be a stranger's.
+    const lacksAdmin = !setup.hasAdmin || isIpv6 || (isSlow && clients === "plain");
+    const isUnsure = setup.words !== "*" && lacksAdmin && mayStop.unchecked.length > 0;
     assert.deepEqual([verdict, members.length, mayStop.isSafe], ["healthy", 3, !isUnsure], out);
     if (setup.words === "*") assert.doesNotMatch(JSON.stringify(unknown), /whitelist/);
 
