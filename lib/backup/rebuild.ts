@@ -127,6 +127,16 @@ export function forgetMembership(tree: Tree): void {
 }
 
 /**
+ * A client could resume its session on a restored state, and believe that it holds a lock which it
+ * took later. Without the session, every server tells it that it has expired. Returns the number of
+ * deleted ephemerals.
+ */
+export function endSessions(tree: Tree): number {
+  tree.sessions.clear();
+  return tree.killOrphanEphemerals().length;
+}
+
+/**
  * Writes a data directory with this tree: `files` is its folder `version-2`. `promised` is an epoch
  * that the ensemble has reached. Its next leader then takes a later one, so that no zxid is used
  * twice, and clients that have seen later zxids can connect.

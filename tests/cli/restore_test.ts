@@ -61,13 +61,41 @@ for (const [changes, line, expected] of ROWS) {
 
 it("a restored folder has the tree of its source and a later epoch, but not its members", () =>
   inServer(async (run, dir, digest) => {
-    assert.match(await run("restore zoo.cfg --to latest --data-dir out"), /^0 restored: 0x30/);
+    const output = await run("restore zoo.cfg --to latest --data-dir out --keep-sessions");
+    assert.match(output, /^0 restored: 0x30.*\nnot in it.*\nwritten/);
     const { store, found: { tree } } = openStore(join(dir, "out"));
     const { accepted } = store.epochs();
     await closeStore(store);
     const members = tree.dataOf(tree.get(CONFIG_PATH) ?? 0);
     assert.deepEqual([tree.digest(), accepted, members?.length], [digest, 10_009n, 0]);
   }));
+
+it("a restored folder has all but the sessions and ephemerals of each state", () =>
+  inServer(async (run, dir) => {
+    const restored = async (zxid, name, ...options) => {
+      const out = `${name}-${zxid}`;
+      const output = await run(
+        [`restore zoo.cfg --to ${zxid} --data-dir`, out, ...options].join(" "),
+      );
+      const { store, found: { tree } } = openStore(join(dir, out));
+      await closeStore(store);
+      const znodes = [];
+      tree.forEachFromLeaves((node) => znodes.push([tree.pathMaker()(node), tree.kindOf(node)]));
+      return { output, sessions: tree.sessions.size, znodes: znodes.sort() };
+    };
+    let ephemerals = 0;
+    for (let zxid = 3; zxid <= 0x60; zxid += 7) {
+      const whole = await restored(zxid, "whole", "--keep-sessions");
+      const { output, sessions, znodes } = await restored(zxid, "plain");
+      const lasting = whole.znodes.filter(([, kind]) => kind !== "ephemeral");
+      assert.deepEqual([sessions, znodes], [0, lasting]);
+      const gone = whole.znodes.length - lasting.length;
+      const line = new RegExp(`^ended: ${whole.sessions} sessions? with ${gone} ephemeral`, "m");
+      assert.equal(line.test(output), whole.sessions > 0, output);
+      ephemerals += gone;
+    }
+    assert.ok(ephemerals > 0, "the states have ephemerals");
+  }, 6));
 
 it("a restore makes a new folder private, and tells one server to give up its logs", () =>
   inServer(async (run, dir) => {

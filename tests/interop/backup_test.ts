@@ -111,6 +111,7 @@ for (const version of rows([...RECENT, "3.4.14"], ["3.9.7"])) {
       const digest = digestAt(join(place, "cut/data"), target);
       const restored = runZkpeer(
         ...["restore", backup, "--to", String(target), "--data-dir", join(place, "restored")],
+        "--keep-sessions",
       );
       assert.equal(restored.code, 0, restored.stderr);
       assert.match(restored.stdout, new RegExp(`digest ${digest}\n`));

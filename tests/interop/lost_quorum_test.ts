@@ -58,7 +58,7 @@ it("the page brings a survivor back, and the old members stay out", {
     await old.startAll();
     await old.align("/everywhere");
     await old.stop(4);
-    const holder = old.client([1], { timeoutMs: 3000 });
+    const holder = old.client([1], { timeoutMs: 30_000 });
     await holder.create("/lock", null, { ephemeral: true });
     await old.align("/on-the-voters");
     holder.abandon();
@@ -71,9 +71,6 @@ it("the page brings a survivor back, and the old members stay out", {
     assert.ok(await zxidAt(1) > await zxidAt(4));
     await follow(restore);
     await follow(startAlone);
-    await eventually(async () =>
-      /^zk_global_sessions\t0$/m.test(await fourLetter(clientPort, "mntr", host).catch(String))
-    );
     const expected = ["alone", "everywhere", "on-the-voters", "zookeeper"];
     assert.deepEqual(await inNew(clientPort, (zk) => zk.create("/alone")), expected);
 

@@ -4,13 +4,13 @@
 import { join } from "node:path";
 import { rangesOf } from "../../backup/contents.ts";
 import { epochAfter } from "../../backup/epoch.ts";
-import { forgetMembership } from "../../backup/rebuild.ts";
+import { endSessions, forgetMembership } from "../../backup/rebuild.ts";
 import type { Lookup, State } from "../../backup/state.ts";
 import { Fault } from "../../base/errors.ts";
 import { HostDisk } from "../../host/disk/disk.ts";
 import { wholePath } from "../../host/system/whole_path.ts";
 import { versionDirs } from "../../store/data_dirs.ts";
-import { parseDuration } from "../../text/amounts.ts";
+import { countText, parseDuration } from "../../text/amounts.ts";
 import { refuseJavaServer } from "../../wiring/java_servers.ts";
 import { sourceAt, type StateOptions, written } from "../../wiring/saved_state.ts";
 import { whileWritten } from "../../wiring/while_written.ts";
@@ -47,6 +47,11 @@ export const restore = command({
     "data-dir": {
       value: "DIR",
       help: "where to write the data directory; it must not have data yet",
+    },
+    "keep-sessions": {
+      needs: "data-dir",
+      help:
+        "keep the state's sessions and ephemerals; safe only if none of their clients still runs",
     },
     check: {
       excludes: "data-dir",
@@ -145,7 +150,7 @@ is missing; 5 the ensemble has or may have lost data, and nobody has accepted th
       }
 
       return destination === null
-        ? writeFolder(found, out, working.io)
+        ? writeFolder(found, out, options["keep-sessions"], working.io)
         : restoreInto(found, destination, options, working);
     });
   },
@@ -174,6 +179,7 @@ async function list(name: string, options: StateOptions, io: CliIo): Promise<num
 async function writeFolder(
   found: Lookup & State,
   out: string | null,
+  keepsSessions: boolean,
   io: CliIo,
 ): Promise<number> {
   const { stdout, cwd } = io;
@@ -187,12 +193,20 @@ async function writeFolder(
   refuseJavaServer(dirs);
   warnRoot(dirs, io);
   const newest = epochAfter(disk, found.ranges, found.tree.lastZxid);
+  const state = stateText(found);
   forgetMembership(found.tree);
+  const ended = keepsSessions ? "" : endedText(found.tree.sessions.size, endSessions(found.tree));
   disk.makeDir(dataDir, true);
   const { path } = await written(disk, dirs.snapshots, found.tree, newest);
-  stdout.write(`restored: ${stateText(found)}written: ${path}\n${nextSteps(dataDir)}`);
+  stdout.write(`restored: ${state}${ended}written: ${path}\n${nextSteps(dataDir)}`);
   return 0;
 }
+
+const endedText = (sessions: number, ephemerals: number): string =>
+  sessions === 0
+    ? ""
+    : `ended: ${countText(sessions, "session")} with ${countText(ephemerals, "ephemeral")}, ` +
+      "because their clients may have seen later states\n";
 
 const nextSteps = (dataDir: string): string => `
 One server: start it with dataDir=${dataDir}
