@@ -27,6 +27,7 @@ import { PLAIN, QUORUM_TLS, TLS, type Values } from "./keys_access.ts";
 import { judgePaths, type PathInput } from "./paths.ts";
 import { type PrometheusSettings, prometheusSettings } from "./prometheus.ts";
 import { decideMode, membershipRules, readMembership } from "./membership.ts";
+import { refuseMisspelt } from "./misspellings.ts";
 import { type JaasInput, readSasl, type SaslSettings } from "./sasl_users.ts";
 import {
   checkSettings,
@@ -161,6 +162,7 @@ export function loadConfig(given: ConfigInput): ConfigResult {
   const entries = effectiveEntries(input, file, flagEntries(flags), report);
   const effective = judgePaths(input, entries, report);
   judgeFlags(flags, effective, report);
+  refuseMisspelt(effective, flags, env, report);
   const jaas = { readFile: readUtf8, property: (name: string) => systemProperty(flags, env, name) };
   const config = build(input, configFileText, effective, jaas, report);
   if (config === null || report.hasErrors) return report.failed();

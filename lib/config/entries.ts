@@ -76,6 +76,10 @@ export class Report {
     this.#complaints.push({ severity: "warning", exitCode: 2, key, where, message, hint, ...more });
   }
 
+  withdraw(complaint: Complaint): void {
+    this.#complaints.splice(this.#complaints.indexOf(complaint), 1);
+  }
+
   /** Adds a CONFIG fault of a parser. Any other error is thrown again. */
   fault(error: unknown, where: (key: string | null, line: number | null) => string): void {
     if (!isFault(error, "CONFIG")) throw error;

@@ -118,7 +118,7 @@ it(
 describe("an unknown key", () => {
   const ROWS = [
     ["in zoo.cfg", "ssl.server.pinnedKeys", { "ssl.server.pinnedKeys": "a" }, {}],
-    ["that is misspelt", "sllQuorum", { sllQuorum: "true" }, {}],
+    ["that is misspelt twice", "sllQuorom", { sllQuorom: "true" }, {}],
     ["in a flag", "ipAllowList", {}, { SERVER_JVMFLAGS: "-Dzookeeper.ipAllowList=10.0.0.0/8" }],
     ["in a variable", "ZKPEER_REQUIRE_TLS", {}, { ZKPEER_REQUIRE_TLS: "true" }],
     ["of the metrics", "metricsProvider.ssl.crl", {

@@ -1,6 +1,7 @@
 // Makes a rehearsal fail for each unknown key or flag that may concern security, until the operator
 // accepts it by name. A newer Java may keep strangers out by it. A start only warns, as Java
-// ignores unknown keys, and a member that restarts unattended must come back.
+// ignores unknown keys, and a member that restarts unattended must come back. The exception is in
+// config/misspellings.ts.
 
 import { ExitCode } from "../../base/errors.ts";
 import type { Complaint } from "../../config/config.ts";
