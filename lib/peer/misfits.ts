@@ -4,13 +4,13 @@
 import { Fault } from "../base/errors.ts";
 import type { Config } from "../config/config.ts";
 import type { Disk, Trace } from "../ports.ts";
+import { hasMembersFiles } from "../store/lone_start.ts";
 import type { Tree } from "../tree/tree.ts";
 
 /** Fault CONFIG: the server would take znodes with a TTL for ephemerals. */
 export function judgeMisfits(config: Config, tree: Tree, disk: Disk, note: Trace["note"]): void {
-  const has = (name: string): boolean => disk.size(`${config.dataDir}/${name}`) !== null;
   // Java may have stood alone here for years. store/lone_start.ts refuses where it is sure.
-  if (config.mode === "standalone" && has("version-2/currentEpoch") && has("myid")) {
+  if (config.mode === "standalone" && hasMembersFiles(disk, config.dataDir)) {
     const text = "this server stands alone on the data of an ensemble's member, so its writes " +
       "would split the ensemble; unless you mean that, start it with the member's zoo.cfg";
     note("warn", "config", text, { file: config.configPath ?? "none", dataDir: config.dataDir });

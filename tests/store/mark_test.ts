@@ -8,6 +8,7 @@ import { replacedFiles, trimSetAside } from "../../lib/store/set_aside.ts";
 import { breakDisk, DISK_FAULT } from "../backup/folders.ts";
 import { Workload } from "../support/data/store_kit.ts";
 import { diskWith, feed, newDisk, open, treeAfter } from "../support/data/store_open.ts";
+import { createPart, openPart, txnOf } from "../support/data/tree_txns.ts";
 
 const DIR = "/data/version-2";
 const DIRS = { snapshots: DIR, logs: DIR };
@@ -61,6 +62,41 @@ describe("a start on 20 txns", () => {
     disk.replaceNow("/data/initialize", new Uint8Array());
     for (const _ of [1, 2]) assert.equal(open(disk, MEMBER).store.emptiness.isEmpty, false);
   });
+});
+
+describe("a standalone server on a folder without a mark", () => {
+  const [MYID, EPOCH] = ["/data/myid", `${DIR}/currentEpoch`];
+  const of = (sid) => BigInt.asIntN(64, BigInt(sid) << 56n) + 7n;
+  const opens = (sid) => [openPart(4000), of(sid)];
+  const writes = (sid) => [createPart(`/by-${sid}`), of(sid)];
+  for (
+    const [what, logs, files, refuses] of [
+      ["a session of server 2", [[opens(1), opens(2), opens(1)]], [MYID, EPOCH], true],
+      ["a session of server 200", [[opens(1)], [opens(200)]], [MYID, EPOCH], true],
+      ["a session of server 0", [[opens(0)]], [MYID, EPOCH], true],
+      ["only sessions of server 1", [[opens(1)]], [MYID, EPOCH], false],
+      ["a session of an early 3.4", [[opens(255)]], [MYID, EPOCH], false],
+      ["a later log with a resumed session", [[opens(2)], [writes(2)]], [MYID, EPOCH], false],
+      ["no myid, as in a copy", [[opens(2)]], [EPOCH], false],
+      ["no currentEpoch", [[opens(2)]], [MYID], false],
+      ["no log, as after a restore", [], [MYID, EPOCH], false],
+    ]
+  ) {
+    it(`${refuses ? "refuses" : "starts"} with ${what}`, () => {
+      const disk = diskWith([]);
+      let zxid = 0n;
+      for (const log of logs) {
+        const opened = open(disk);
+        feed(opened, log.map(([part, session]) => txnOf(part, { zxid: ++zxid, session })));
+        opened.store.settle(assert.ifError);
+        opened.settle();
+      }
+      if (disk.size(`${DIR}/zkpeer.mark`) !== null) disk.remove(`${DIR}/zkpeer.mark`);
+      for (const path of files) disk.replaceNow(path, new TextEncoder().encode("0"));
+      if (refuses) assert.throws(() => open(disk, ALONE), /would stand alone/);
+      else assert.equal(open(disk, ALONE).found.lastZxid, zxid);
+    });
+  }
 });
 
 describe("the mark", () => {

@@ -657,6 +657,27 @@ export const GUARD_MUTANTS = rows<string>(
     "peer/lost_files",
   ],
   [
+    "a standalone server starts on the folder of a Java member",
+    "store/lone_start.ts",
+    "type === OpCode.createSession &&",
+    "false &&",
+    "store/mark",
+  ],
+  [
+    "a restored folder keeps its sessions",
+    "backup/rebuild.ts",
+    "tree.sessions.clear();",
+    "",
+    "cli/restore",
+  ],
+  [
+    "a misspelt demand for a login is ignored",
+    "config/config.ts",
+    "refuseMisspelt(effective, flags, env, report);",
+    "",
+    "config/misspellings",
+  ],
+  [
     "a member that has lost logs does not count as empty",
     "store/emptiness.ts",
     " || isBehind",
