@@ -42,8 +42,8 @@ const WARM_ROUNDS = 2;
 const ROUNDS = 3;
 /** For tables that fill up to a limit. One leaked socket has some ten kilobytes. */
 const GROWTH_BYTES_MAX = 800_000;
-/** A self-test keeps its last connection, which consists of this many streams. */
-const GROWTH_STREAMS_MAX = 4;
+/** Each self-test keeps its last dial: four streams with TLS, and one for a port that refuses. */
+const GROWTH_STREAMS_MAX = 4 + 1;
 
 /** Resolves to the closes that the server may still owe. */
 async function endInEveryWay(port, rounds: number) {
