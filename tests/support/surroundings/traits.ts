@@ -244,12 +244,15 @@ const FLAGS = [
   "true # x",
 ];
 const NUMBERS = ["+7000", "07000", "0x1F40", "7000 ", "7000ms", "7e3", "7_000", ""];
+/** Java takes any other word than `true` for off here, and zkpeer refuses it. */
+const STRICT = ["enforceQuota", "digest.enabled", "snapshot.trust.empty"];
+const PLAIN_FLAGS = ["true", "TRUE", "false", ""];
 /** Java passes these on as system properties, and starts with nearly any value of theirs. */
 const PROPERTIES = [
-  ...`skipACL extendedTypesEnabled enforceQuota digest.enabled forceSync snapshot.trust.empty
-    enableEagerACLCheck datadir.autocreate clientTcpKeepAlive tcpKeepAlive
-    request_stale_latency_check closeSessionTxn.enabled`
+  ...`skipACL extendedTypesEnabled forceSync enableEagerACLCheck datadir.autocreate
+    clientTcpKeepAlive tcpKeepAlive request_stale_latency_check closeSessionTxn.enabled`
     .split(/\s+/).map((key) => [key, FLAGS]),
+  ...STRICT.map((key) => [key, PLAIN_FLAGS]),
   ...`snapCount commitLogCount maxCnxns maxBatchSize cnxTimeout fsync.warningthresholdms
     maxResponseCacheSize snapSizeLimitInKb`.split(/\s+/).map((key) => [key, NUMBERS]),
 ];
@@ -263,6 +266,13 @@ const values = {
       const [key, spellings] = random.pick(PROPERTIES);
       site.set(key, random.pick(spellings));
     }
+  },
+  "a switch that protects, in another word than true or false": {
+    lay(site, random) {
+      const odd = FLAGS.filter((word) => !PLAIN_FLAGS.includes(word));
+      site.set(random.pick(STRICT), random.pick(odd));
+    },
+    listed: /stops the start unless it is `true` or `false`/,
   },
   "flags of the JVM in some spelling": (site, random) => {
     const flags = [0, 1, 2, 3].map(() => random.pick(PROPERTIES)).map(([key, spellings]) =>
