@@ -109,6 +109,8 @@ export interface ConfigInput {
   readonly env?: Readonly<Record<string, string | undefined>>;
   /** False: the scripts of Java's launcher beside the file do not count. */
   readonly readsScripts?: boolean;
+  /** Only then does a misspelt setting of security count as an error. A tool or a backup goes on. */
+  readonly servesClients?: boolean;
   /** `--myid`: a number, or `hostname` for the number at the end of `hostname`. */
   readonly myid?: string | null;
   /**
@@ -162,7 +164,7 @@ export function loadConfig(given: ConfigInput): ConfigResult {
   const entries = effectiveEntries(input, file, flagEntries(flags), report);
   const effective = judgePaths(input, entries, report);
   judgeFlags(flags, effective, report);
-  refuseMisspelt(effective, flags, env, report);
+  if (input.servesClients) refuseMisspelt(effective, flags, env, report);
   const jaas = { readFile: readUtf8, property: (name: string) => systemProperty(flags, env, name) };
   const config = build(input, configFileText, effective, jaas, report);
   if (config === null || report.hasErrors) return report.failed();

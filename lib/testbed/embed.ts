@@ -215,7 +215,7 @@ function configOf(host: string, lines: readonly string[], myid: string | null): 
   const readFile = (path: string): string | null =>
     !isOfMember(path) && existsSync(path) ? readFileSync(path, "latin1") : null;
   const env = { HOME: homeFolder() }; // for ${user.home} in a JAAS file
-  const input = { path: null, readFile, overrides: lines, myid, env };
+  const input = { path: null, readFile, overrides: lines, myid, env, servesClients: true };
   const result = loadConfig({ ...input, bothReadings: (path) => bothReadings(".", path) });
   if (result.ok) return confinedTo(host, result.config);
   throw new TypeError(result.complaints.map(complaintText).join("; "));

@@ -3,10 +3,13 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { complaintText, loadConfig } from "../../lib/config/config.ts";
+import { startServer } from "../../mod.ts";
+import { runHere } from "../support/fakes/io.ts";
 
 function load(lines, more = {}) {
   const text = ["dataDir=/data", "clientPort=2181", ...lines].join("\n");
-  return loadConfig({ path: "zoo.cfg", readFile: (p) => p === "zoo.cfg" ? text : null, ...more });
+  const readFile = (path) => path === "zoo.cfg" ? text : null;
+  return loadConfig({ path: "zoo.cfg", readFile, servesClients: true, ...more });
 }
 
 const SOURCES = {
@@ -49,6 +52,14 @@ describe("a misspelt setting", () => {
       });
     }
   }
+
+  it("stops a start and an embedded server, but no tool", async () => {
+    const line = "enforce.auth.enable=true";
+    const { code, err } = await runHere(["serve", "--set", line, "--check-config"]);
+    assert.match(`${code} ${err}`, /^2 error: .*misspelt enforce\.auth\.enabled/);
+    await assert.rejects(startServer({ settings: [line] }), /misspelt/);
+    assert.ok(load([line], { servesClients: false }).ok);
+  });
 
   for (
     const [what, ...lines] of [

@@ -146,10 +146,11 @@ it("a guest uses no file of a member", () => {
   assert.match(config.warned, /dataDir has no effect on an observer; use --data-dir/);
 });
 
-it("a guest with clients reports a mistyped key for logins in the member's file", () => {
-  const lines = ["enforce.auth.enable=true"];
-  assert.match(configOf(lines, { client: at("a") }).warned, /enforce\.auth\.enable\b/);
-  assert.equal(configOf(lines).warned, "");
+it("a guest with clients refuses or reports a mistyped key for logins in the member's file", () => {
+  const [near, far] = [["enforce.auth.enable=true"], ["enforce.auth.on=true"]];
+  assert.throws(() => configOf(near, { client: at("a") }), /misspelt enforce\.auth\.enabled/);
+  assert.match(configOf(far, { client: at("a") }).warned, /enforce\.auth\.on\b/);
+  assert.equal(configOf([...near, ...far]).warned, "");
 });
 
 it("a guest reports an unknown key of --set, and ignores an id that it is given", () => {

@@ -673,7 +673,7 @@ export const GUARD_MUTANTS = rows<string>(
   [
     "a misspelt demand for a login is ignored",
     "config/config.ts",
-    "refuseMisspelt(effective, flags, env, report);",
+    "if (input.servesClients) refuseMisspelt(effective, flags, env, report);",
     "",
     "config/misspellings",
   ],

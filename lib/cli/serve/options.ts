@@ -133,6 +133,7 @@ export const configOf = (
 ): ConfigResult =>
   localConfig(io, {
     ...files,
+    servesClients: true,
     path: words.length === 1 ? words[0] : null,
     defaults: words.length === 0 ? WITHOUT_FILE : standaloneArguments(words) ?? [],
     overrides: [

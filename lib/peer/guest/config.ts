@@ -117,6 +117,7 @@ function readConfig(options: GuestOptions): Config {
       ...(options.metrics ? [own("metricsProvider.className", PROMETHEUS)] : []),
     ],
     env,
+    servesClients: hasClients,
     guestId: () => drawGuestId(random),
   });
   if (!result.ok) throw refused(result.complaints.filter(({ severity }) => severity === "error"));
