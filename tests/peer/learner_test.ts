@@ -251,6 +251,23 @@ describe("a learner that gets a DIFF", () => {
     }
   });
 
+  it("takes back a DIFF with a hole, so that no vote and no Java server builds on it", () => {
+    const harness = new Harness();
+    const before = serving(harness, [a, b]);
+    before.role?.stop("another leader");
+    const host = met(harness, 3n, before);
+    const [plain, open] = [create(zx(3, 1), "/d"), create(zx(3, 2), "/e")];
+    const digest = { version: 2, treeDigest: treeAfter([a, b, c, plain]).digest() };
+    const txn = makeTxn(plain.header, plain.body, digest);
+    harness.leader.say(bare(PacketType.DIFF, zx(3, 1)), P(txn), C(txn), P(open), NEWLEADER(3n));
+    harness.until(() => host.role === null, "it leaves");
+    assert.deepEqual(harness.leader.heard.filter((line) => line.startsWith("ACK ")), []);
+    assert.ok(host.replica.needsSnapshot, "the leader would send the same DIFF again");
+    assert.equal(host.replica.newestZxid, zx(1, 2));
+    assert.deepEqual(paths(host), ["/a", "/b"]);
+    assert.deepEqual(paths(host.crash()), ["/a", "/b"]);
+  });
+
   for (const inDiff of [1, 2, 3]) {
     it(`checks a DIFF of ${inDiff} failed requests at the next digest (H-R1)`, () => {
       for (const isWhole of [true, false]) {

@@ -664,6 +664,13 @@ export const GUARD_MUTANTS = rows<string>(
     "store/mark",
   ],
   [
+    "a learner keeps a DIFF with a hole in its log",
+    "peer/roles/learner.ts",
+    "replica.store.appended > this.#zxidBeforeSync;",
+    "false;",
+    "peer/learner",
+  ],
+  [
     "a restored folder keeps its sessions",
     "backup/rebuild.ts",
     "tree.sessions.clear();",
