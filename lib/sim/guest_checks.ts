@@ -16,6 +16,7 @@ import { dataOf } from "../wire/packets.ts";
 import type { Checks } from "./checks.ts";
 import { CLIENT_NETWORK, CLIENT_PORT, type Cluster, ELECTION_PORT, type Node } from "./cluster.ts";
 import type { GuestMachine } from "./guest_machine.ts";
+import { JavaPeer } from "./java/peer.ts";
 import type { SimLink } from "./network.ts";
 
 /** What docs/debug/observing.md promises for a sync, and time for the leader to hear of the end. */
@@ -141,10 +142,13 @@ export class GuestChecks {
     this.#violation(`${leader.name} keeps the writes of more than ${QUEUED_MAX} ms for a guest`);
   }
 
-  /** After an epoch without a txn, a vote does not show whether its leader is established. */
+  /** In two cases, a vote does not show whether its leader is established (observer.md). */
   #cameEarly({ name, currentEpoch, peer }: Node): void {
     if ((currentEpoch ?? 0n) > epochOf(peer?.tree?.lastZxid ?? 0n)) {
       return this.#cluster.world.count("a guest came early, after an epoch without a txn");
+    }
+    if (peer instanceof JavaPeer && peer.hasOldVote) {
+      return this.#cluster.world.count("a guest came early, to a leader that old votes elected");
     }
     this.#violation(`a guest goes to ${name}, which is not established`);
   }

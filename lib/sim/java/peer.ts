@@ -154,6 +154,11 @@ export class JavaPeer implements JavaHost {
     return this.#role === null ? null : this.#vote?.leader ?? null;
   }
 
+  /** For a leader that does not serve yet: a vote from before its restart has elected it. */
+  get hasOldVote(): boolean {
+    return this.#vote !== null && this.#vote.zxid < this.tree.lastZxid;
+  }
+
   get acceptedEpoch(): Epoch {
     return this.#epochs.accepted;
   }
