@@ -125,7 +125,8 @@ async function startBackup(made, checkout, name) {
 /** The tree of a server that starts from this release's restore of the backup. */
 async function restoredTree(made, zxid) {
   const dataDir = join(made.dir, `restored-${zxid}`);
-  await succeedsToday("restore", join(made.dir, "backup"), "--to", zxid, "--data-dir", dataDir);
+  const exact = ["--data-dir", dataDir, "--keep-sessions"]; // the step of upgrading.md
+  await succeedsToday("restore", join(made.dir, "backup"), "--to", zxid, ...exact);
   await using server = await startServer({ dataDir });
   await using zk = connect(server.connectString);
   return await readTree(zk);
