@@ -109,7 +109,7 @@ export interface ConfigInput {
   readonly env?: Readonly<Record<string, string | undefined>>;
   /** False: the scripts of Java's launcher beside the file do not count. */
   readonly readsScripts?: boolean;
-  /** Only then does a misspelt setting of security count as an error. A tool or a backup goes on. */
+  /** True: a misspelt security setting is an error. Tools and backups only get a warning. */
   readonly servesClients?: boolean;
   /** `--myid`: a number, or `hostname` for the number at the end of `hostname`. */
   readonly myid?: string | null;

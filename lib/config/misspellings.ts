@@ -35,6 +35,6 @@ export function refuseMisspelt(
     if (least > SLIPS_MAX || entries.has(meant.name) || !keepsOut(meant, value)) continue;
     const message = `${name} is unknown, and looks like a misspelt ${meant.name}`;
     report.withdraw(warning);
-    report.error(meant.name, warning.where, message, "correct it, or remove it to go without");
+    report.error(meant.name, warning.where, message, "correct it, or remove the setting");
   }
 }
