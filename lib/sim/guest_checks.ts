@@ -1,6 +1,7 @@
 // What must hold for guests: no quorum contains one, no member takes its configuration from one, and
-// no leader keeps bytes for one for long. Their clients hear nothing during a hold. The checks read the links, and judge by the rules of the
-// least careful Java release, whichever kind of server is at the other end.
+// no leader keeps bytes for one for long. Their clients hear nothing during a hold. The checks read
+// the links, and judge by the rules of the least careful Java release, whichever kind of server is at
+// the other end.
 
 import { Deque } from "../base/deque.ts";
 import { epochOf, hex, type Sid } from "../base/ids.ts";
@@ -147,7 +148,8 @@ export class GuestChecks {
     if ((currentEpoch ?? 0n) > epochOf(peer?.tree?.lastZxid ?? 0n)) {
       return this.#cluster.world.count("a guest came early, after an epoch without a txn");
     }
-    if (peer instanceof JavaPeer && peer.hasOldVote) {
+    // Only the lines of an ensemble whose members change tell a guest the client ports.
+    if (this.#cluster.files === null && peer instanceof JavaPeer && peer.hasOldVote) {
       return this.#cluster.world.count("a guest came early, to a leader that old votes elected");
     }
     this.#violation(`a guest goes to ${name}, which is not established`);
