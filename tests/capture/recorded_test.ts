@@ -7,7 +7,7 @@ import assert from "node:assert/strict";
 import { spansOf } from "../../lib/capture/output/fields.ts";
 import type { Incident, Message } from "../../lib/capture/message.ts";
 import { errorName } from "../../lib/txn/opcodes.ts";
-import { type Damage, damage, DAMAGES, pcapFile } from "./capture_build.ts";
+import { Conversation, type Damage, damage, DAMAGES, pcapFile } from "./capture_build.ts";
 import {
   type Account,
   decodeAll,
@@ -55,6 +55,25 @@ for (const version of versions) {
         }
         assert.equal(at, message.size, `#${message.n} ${message.name}`);
       }
+    });
+
+    it("finds the later znodes of a snapshot after a lost packet", () => {
+      const { connection } = messages.find(({ name }) => name === "SNAP");
+      const sync = messages.filter((one) => one.connection === connection);
+      const nodes = sync.filter(({ kind, name }) => kind === "snapshot" && name === "node");
+      assert.ok(nodes.length > 2);
+      const lost = nodes[1];
+      const talk = new Conversation(["10.0.0.1", 40000], ["10.0.0.2", 2888]).open();
+      for (const one of sync.slice(0, sync.findIndex(({ name }) => name === "UPTODATE"))) {
+        const before = talk.frames.length;
+        talk.send(one.direction === "up" ? 0 : 1, one.bytes);
+        if (one === lost) talk.frames.splice(before, 1);
+      }
+      const got = decodeAll(pcapFile(talk.close().frames)).messages;
+      assert.deepEqual(
+        got.filter(({ name, lost }) => name === "node" && lost === 0).map(({ path }) => path),
+        nodes.filter((one) => one !== lost).map(({ path }) => path),
+      );
     });
 
     it("gives the bytes of each stream in order, and recognises the protocol of each connection", () => {

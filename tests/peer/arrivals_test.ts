@@ -110,6 +110,24 @@ describe("a client that arrives during an election", () => {
     }),
   );
 
+  for (const [size, fate] of [[GREETING_MAX, "served"], [GREETING_MAX + 1, "closed"]]) {
+    it(
+      `is ${fate} if it has sent ${size} bytes before the leader's death was known`,
+      held(async (sim) => {
+        const first = await arrive(sim, sim.leader);
+        await sim.sleep(100);
+        sim.leader.pause();
+        const bytes = Buffer.alloc(size);
+        bytes.set(connectRequest(TIMEOUT_MS, first.session));
+        bytes.writeInt32BE(size, 49); // a request that is not complete yet
+        const moved = await arrive(sim, sim.others[0], bytes);
+        await sim.sleep(100);
+        await (await longElection(sim))();
+        assert.deepEqual(fates([moved]), [fate]);
+      }),
+    );
+  }
+
   it(
     "is served if it says nothing until the election is over",
     held(async (sim) => {

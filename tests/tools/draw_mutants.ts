@@ -42,6 +42,7 @@ export const AREAS: readonly (readonly [sources: string[], tests: string[]])[] =
   [["undo/origin.ts"], ["undo/target"]],
   [["server/leases.ts"], ["server/lease_rules", "server/leases_test", "peer/client_lease"]],
   [["server/moves.ts"], ["server/keeping", "peer/moves"]],
+  [["zab/leader/leader.ts"], ["zab/leader", "peer/slow_sync", "zab/"]],
   [["zab/leader/proof.ts"], ["zab/leader_test", "peer/client_lease"]],
   [["admin/page_auth.ts", "admin/hiding.ts"], [
     "admin/page_auth",

@@ -26,4 +26,8 @@ export const HARMLESS: Readonly<Record<string, string>> = {
   "undo/writer.ts: saved.parent?.isAbove → saved.parent.isAbove":
     "only the root has no parent, and no plan creates it",
   'zab/learner/learner.ts: "UNSUPPORTED" → ""': "step catches the fault, and uses only its message",
+  'zab/serving/learners.ts: learner.stage === "catchingUp" && learner.plan !== null → learner.stage === "catchingUp" || learner.plan !== null':
+    "it weakens an assertion that always holds",
+  'peer/guest/guest.ts: "TIMEOUT" → ""':
+    "#connect only asks whether the code is LENGTH, and logs the message",
 };

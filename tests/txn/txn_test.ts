@@ -6,7 +6,7 @@ import { describe, it } from "node:test";
 import { Fault } from "../../lib/base/errors.ts";
 import type { ACL } from "../../lib/records/data.ts";
 import type { TxnDigest, TxnHeader } from "../../lib/records/txn.ts";
-import { OpCode } from "../../lib/txn/opcodes.ts";
+import { MOVE_XID, OpCode, txnNameOf } from "../../lib/txn/opcodes.ts";
 import {
   decodeTxn,
   isRefusedMulti,
@@ -153,4 +153,11 @@ describe("transactions", () => {
     const { body } = decodeTxn(makeTxn(header(14), multi({ type: -1, body: create }), null).bytes);
     assert.deepEqual(body, multi({ type: -1, body: { kind: "error", record: { err: 0 } } }));
   });
+});
+
+it("only an error txn with the xid of a move and no error code is called a move", () => {
+  assert.equal(txnNameOf(OpCode.error, MOVE_XID, 0), "moveSession");
+  assert.equal(txnNameOf(OpCode.error, 7, 0), "error");
+  assert.equal(txnNameOf(OpCode.error, MOVE_XID, -112), "error");
+  assert.equal(txnNameOf(OpCode.setData, MOVE_XID, 0), "setData");
 });
