@@ -49,3 +49,10 @@ it("a backlog of many parts pauses, although the link takes everything at once",
   assert.equal(zxid, PARTS + 1n);
   assert.ok(most < 4 * MIB, `${most} bytes in a row`);
 });
+
+it("a link that both ends close has its sync given up once", () => {
+  let cancelled = 0;
+  const learner = { cancelSync: () => cancelled++ };
+  const syncs = new LearnerSyncs({}, {}, {}, new Map([[1, learner]]), {});
+  assert.deepEqual([syncs.forget(1), syncs.forget(1), cancelled], [learner, null, 1]);
+});

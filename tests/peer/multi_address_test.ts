@@ -48,6 +48,9 @@ describe("a member with several addresses", () => {
     const member = await begin(dir, () => `${ABSENT},203.0.113.2`);
     await until(() => member.faults.length > 0, "it ends", 30_000);
     assert.deepEqual(member.faults.map(({ code }) => code), ["PORT_IN_USE"]);
+    const { where, hint } = member.faults[0].detail;
+    assert.match(where, /^(\d+\.){3}\d+:\d+$/);
+    assert.match(hint, /free the port.*electionPortBindRetry$/);
     await member.stop();
     rmSync(dir, { recursive: true });
   });

@@ -78,3 +78,13 @@ it("a long reply stays as it is while its socket keeps it", () => {
   }
   assert.deepEqual(client.replies().map(({ body }) => body.record.data[0]), [97, 98]);
 });
+
+it("the pieces of a long reply leave together, because only the last says that none follows", () => {
+  const client = new FakeServer().connect();
+  client.create("/a", "a".repeat(500_000));
+  const [send, hasMore] = [client.send.bind(client), []];
+  client.send = (bytes, more) => (hasMore.push(more), send(bytes));
+  client.ask(OpCode.getData, (out) => (out.ustring("/a"), out.boolean(false)));
+  assert.equal(client.replies()[0].body.record.data.length, 500_000);
+  assert.deepEqual(hasMore, [true, true, false]);
+});

@@ -80,6 +80,7 @@ export const AREAS: readonly (readonly [sources: string[], tests: string[]])[] =
     ["limits", "client_room", "write_room", "usage", "refusals"].map((name) => `server/${name}.ts`),
     ["server/room", "server/limits", "peer/memory"],
   ],
+  [["peer/links/election.ts"], ["peer/multi_address", "peer/"]],
   [["peer/member.ts"], ["peer/election", "peer/silent_leader", "peer/"]],
   [["peer/membership_files.ts"], ["peer/memberships", "peer/reconfig"]],
   [["peer/peer.ts"], ["peer/keeping", "peer/"]],
@@ -101,6 +102,7 @@ export const AREAS: readonly (readonly [sources: string[], tests: string[]])[] =
     ["remote/step_down", "cli/step_down_outcomes", "cli/step_down_test"],
   ],
   // The self-tests
+  [["peer/self_test/files.ts"], ["peer/removed_files", "peer/routine", "peer/self_test"]],
   [["peer/self_test/"], ["peer/routine", "peer/self_test", "peer/voter_tests", "sim/verdict"]],
   [["admin/prospects.ts", "admin/next_election.ts"], ["admin/prospects", "admin/health"]],
   [["remote/outlooks.ts", "remote/outside.ts"], ["remote/out", "sim/verdict"]],

@@ -30,4 +30,5 @@ export const HARMLESS: Readonly<Record<string, string>> = {
     "it weakens an assertion that always holds",
   'peer/guest/guest.ts: "TIMEOUT" → ""':
     "#connect only asks whether the code is LENGTH, and logs the message",
+  "peer/member.ts: lastSeen !== null → true": "in reconfigProposed: an assertion that always holds",
 };
