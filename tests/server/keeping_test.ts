@@ -45,6 +45,14 @@ describe("a connection at the end of a role", () => {
     }
   });
 
+  it("is kept without a REVALIDATE, which would take its session from another member", () => {
+    const learner = new FakeLearner();
+    create(learner.connect());
+    const asked = [];
+    const outcome = changeRole(learner, { revalidate: (id) => asked.push(id) });
+    assert.deepEqual([outcome, asked], [{ closed: [], forwarded: [OpCode.create] }, []]);
+  });
+
   it("is closed if a leader of 3.4 could read only some of its writes", () => {
     for (const ops of [[OpCode.create, OpCode.create2], [OpCode.create2, OpCode.create]]) {
       const learner = new FakeLearner();

@@ -821,6 +821,14 @@ export const GUARD_MUTANTS = rows<string>(
     "epoch > this.#epoch",
     "server/keeping",
   ],
+  // No ensemble shows this bug: a logged move, or the doubt, closes the connection (quorum.md 7.17).
+  [
+    "a member takes the sessions of its kept clients back",
+    "server/keeping.ts",
+    'conn.state = "open";',
+    'conn.state = "open"; if (!tracker) backend.revalidate?.(conn.sessionId, conn.timeoutMs);',
+    "server/keeping",
+  ],
   [
     "one harmless write lets a kept client's other writes reach a leader that cannot read them",
     "server/keeping.ts",

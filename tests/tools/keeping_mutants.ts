@@ -97,23 +97,6 @@ export const KEEPING_MUTANTS: readonly Mutant[] = [
     changes: [["else if (state.bySession.size > 0)", "else if (false)"]],
   },
   {
-    name: "a member takes the sessions of its kept clients back",
-    file: "server/keeping.ts",
-    changes: [[
-      'conn.state = "open";',
-      'conn.state = "open"; if (!tracker) backend.revalidate(conn.sessionId, conn.timeoutMs);',
-    ], [
-      // As an event of the machine, it would leave after the requests.
-      'null);\n    this.#step({ type: "revalidate", sessionId, timeoutMs });',
-      "null);\n    this.#wire?.send(revalidatePacket(sessionId, timeoutMs));",
-      "peer/roles/learner.ts",
-    ], [
-      "URGENT_PROBE } from",
-      "URGENT_PROBE, revalidatePacket } from",
-      "peer/roles/learner.ts",
-    ]],
-  },
-  {
     name: "open writes are forwarded again in another order",
     file: "server/pending.ts",
     changes: [["    return again;", "    return again.reverse();"]],

@@ -18,7 +18,7 @@ export interface Result {
   readonly seconds: number;
   /** The last totals that the tests have printed, if any. */
   readonly totals: string;
-  /** For drawn mutants: the first complete run of this version. Later runs have tests written for it. */
+  /** For drawn mutants: the first run of this version. Later runs have tests written for it. */
   readonly firstDraw?: { readonly survived: number; readonly of: number };
 }
 
