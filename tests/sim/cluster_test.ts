@@ -6,8 +6,12 @@ import { it } from "node:test";
 import { SilentLeader } from "../../lib/sim/silent_leader.ts";
 import { HeldClients } from "../peer/held_clients.ts";
 
-for (const [settings, isRelayed] of [[{}, false], [{ observerMasterPort: "2191" }, true]]) {
-  it(`an observer ${isRelayed ? "with" : "without"} observer masters counts as ${isRelayed ? "relayed" : "direct"}`, () =>
+const OBSERVERS = [
+  ["an observer of the leader is not relayed", {}, false],
+  ["an observer of a follower is relayed", { observerMasterPort: "2191" }, true],
+];
+for (const [title, settings, isRelayed] of OBSERVERS) {
+  it(title, () =>
     new HeldClients({ observers: 1, settings }).run(async (sim) => {
       await sim.allServe();
       const relayed = sim.cluster.nodes.map((node) => node.isRelayed);
