@@ -821,7 +821,8 @@ export const GUARD_MUTANTS = rows<string>(
     "epoch > this.#epoch",
     "server/keeping",
   ],
-  // No ensemble shows this bug: a logged move, or the doubt, closes the connection (quorum.md 7.17).
+  // No seed shows this bug. A second guard closes the old connection of a client that may have
+  // moved, before its write is forwarded (quorum.md 7.17).
   [
     "a member takes the sessions of its kept clients back",
     "server/keeping.ts",
