@@ -123,6 +123,16 @@ export const AREAS: readonly (readonly [sources: string[], tests: string[]])[] =
   [["wiring/loopback_check.ts"], ["cli/loopback"]],
   // Commands. All tests of their folder would take a quarter of an hour for each survivor.
   [["cli/data/restore_into.ts"], ["undo/undo", "undo/", "cli/restore", "cli/histories"]],
+  [
+    ["cli/data/restore.ts"],
+    ["cli/restore", "cli/histories", "undo/deletions", "undo/target", "undo/undo"],
+  ],
+  [["cli/data/inspect.ts"], ["cli/inspect", "cli/histories", "cli/progress"]],
+  [["cli/data/init.ts"], ["cli/deploy", "cli/linked_paths", "cli/other_owner", "cli/file_modes"]],
+  [["cli/data/server_folders.ts"], ["cli/purge", "cli/repair", "cli/histories"]],
+  [["cli/main.ts"], ["cli/cli_test", "cli/spelling", "cli/serve_test"]],
+  [["cli/frame/show.ts"], ["cli/inspect", "cli/restore", "cli/secrets", "undo/deletions"]],
+  [["wiring/tls_settings.ts"], ["host/split_stores", "host/member_names", "cli/tls", "cli/reload"]],
   [["cli/decode/"], ["capture/output", "capture/files", "capture/summary", "cli/tls"]],
   [["cli/observe/"], ["observe/", "cli/signals", "cli/observe", "cli/backup"]],
   [["cli/serve/serve.ts"], ["cli/serve", "cli/lock", "cli/signals", "cli/reload"]],
