@@ -148,6 +148,22 @@ story("a check prints no protected data and no hash of a password", async ({ run
   }
 });
 
+story("a check sums up a large multi, with the subtree of its paths", async ({ run, write }) => {
+  // The last part of each multi, and the subtree. /app/ab begins like /app/a, but is not in it.
+  const rows = [["/app/a/last", "/app/a"], ["/app/ab", "/app"], ["/other", "/"]];
+  await write("history-003", async (zk) => {
+    await zk.create("/app/a"); // 0x3
+    for (const [row, [last]] of rows.entries()) {
+      const paths = Array.from({ length: 10 }, (_, at) => `/app/a/${row}-${at}`);
+      await zk.transaction([...paths, last].map((path) => part.create(path)));
+    }
+  });
+  for (const [row, [, subtree]] of rows.entries()) {
+    const said = await run(`restore backup/history-003 --before 0x${4 + row} --check`);
+    assert.match(said, new RegExp(`multi of 11 parts: 11 create2? in ${subtree} digest`));
+  }
+});
+
 story("the finder orders runs by their history first", async ({ run, write }) => {
   await write("history-003", async (zk) => {
     await zk.create("/app/item-0000000001");

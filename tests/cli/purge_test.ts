@@ -26,6 +26,7 @@ const ROWS: [line: string, output: RegExp, removed: string, change?: (dir: strin
     "",
     (dir) => fs.writeFileSync(`${dir}/alone.cfg`, `dataDir=${dir}/data\nclientPort=0\n`),
   ],
+  ["data/version-2/snapshot.50 -n 3", /^2 .*is a snapshot; name a data directory/, ""],
   ["data logs -n 3", /^2 .*dataDir has log files/, ""],
   [
     "data/version-2 -n 3",

@@ -26,6 +26,11 @@ const ROWS: [changes: string[], line: string, expected: RegExp][] = [
   [[], `restore logs/version-2/log.1 ${LATEST}`, /^2 .*neither a snapshot nor a zoo.cfg/],
   [[], "restore zoo.cfg --to 2027-01-15T08:00:00.020Z --check", /^0 can be restored: 0x14 /],
   [[], "restore zoo.cfg --to 2027-01-15T07:00Z --check", /^2 .*nearest: 0x1 /s],
+  ...["--check", "--data-dir out", "--to latest"].map((work) => [
+    [],
+    `restore zoo.cfg --path /app ${work}`,
+    /^2 .*--path needs --into/,
+  ]),
   [["rename log.21"], `restore zoo.cfg ${LATEST}`, /^1 .*has the transaction 0x21.*log\.21-old/s],
   [["rename log.1"], `restore zoo.cfg ${LATEST}`, /^0 .*0x30.*warning.*log\.1-old/s],
   [["empty log.21"], `restore zoo.cfg ${LATEST}`, /^0 .*ends in an incomplete header.*was cut/s],
