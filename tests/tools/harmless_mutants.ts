@@ -23,6 +23,8 @@ export const HARMLESS: Readonly<Record<string, string>> = {
   "sim/checks.ts: node.peer?.tree → node.peer.tree": "in syncing: only a running member syncs",
   'store/file_keeper.ts: file.kind === "epoch" → true':
     "only an epoch file has the name that is compared next",
+  "testbed/member.ts: adminPort === null → false":
+    "a member has no admin port only if its AdminServer is off, and then nothing reads the setting",
   "undo/writer.ts: saved.parent?.isAbove → saved.parent.isAbove":
     "only the root has no parent, and no plan creates it",
   'zab/learner/learner.ts: "UNSUPPORTED" → ""': "step catches the fault, and uses only its message",
