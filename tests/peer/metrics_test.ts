@@ -7,12 +7,13 @@ import { OWN_METRICS } from "../../lib/admin/metric_names.ts";
 import { prometheusText } from "../../lib/admin/prometheus.ts";
 import { Cluster } from "../../lib/sim/cluster.ts";
 import { GOOD_DISK } from "../../lib/sim/disk.ts";
+import { SimClient } from "../../lib/sim/workload.ts";
 import { World } from "../../lib/sim/world.ts";
 
 /** An ensemble that serves. */
-function started(observers = 0) {
+function started(observers = 0, settings = {}) {
   const world = new World(5);
-  const cluster = new Cluster(world, { voters: 3, observers });
+  const cluster = new Cluster(world, { voters: 3, observers, settings });
   for (const node of cluster.nodes) node.start();
   const isUp = () => cluster.nodes.every((node) => node.peer?.server != null);
   assert.ok(world.runFor(60_000, isUp), "all serve");
@@ -33,6 +34,29 @@ describe("a leader", () => {
     const syncs = leader.tally("inflight_diff_count");
     assert.deepEqual([syncs.count, syncs.min], [4, 0]);
     assert.ok(syncs.max >= 1);
+  });
+
+  it("measures the latency of an ACK once, though a PING has the same zxid", () => {
+    const cluster = started(0, { "leader.ackLoggingFrequency": "1" });
+    const { world, nodes } = cluster;
+    const leader = cluster.leader();
+    const workload = { clients: 1, registers: 1, timeoutMs: 20_000, thinkMs: 1000, burst: 1 };
+    const client = new SimClient(1, cluster, workload, { violation: (what) => assert.fail(what) });
+    client.stop(); // it only asks what the test wants
+    client.start();
+    assert.ok(world.runFor(60_000, () => client.isConnected));
+    world.runFor(1000, () => false);
+    const [slow, stuck] = nodes.filter((node) => node !== leader);
+    const latency = leader.peer.operator.meters.keyed("ack_latency", String(slow.sid));
+    const before = latency.count;
+    for (const { storage } of [slow, stuck]) storage.hold();
+    let isMade = false;
+    client.make("/late", null, () => void (isMade = true));
+    const tick = cluster.configOf(leader).tickTimeMs;
+    assert.equal(world.runFor(tick, () => isMade), false);
+    slow.storage.release();
+    assert.ok(world.runFor(tick, () => isMade));
+    assert.equal(latency.count - before, 1);
   });
 
   it("counts the packets that wait for each learner", () => {

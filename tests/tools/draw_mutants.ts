@@ -81,6 +81,8 @@ export const AREAS: readonly (readonly [sources: string[], tests: string[]])[] =
     ["server/room", "server/limits", "peer/memory"],
   ],
   [["peer/links/election.ts"], ["peer/multi_address", "peer/"]],
+  [["peer/links/clients.ts"], ["peer/client_address", "peer/"]],
+  [["peer/roles/leader.ts"], ["peer/metrics", "peer/"]],
   [["peer/member.ts"], ["peer/election", "peer/silent_leader", "peer/"]],
   [["peer/membership_files.ts"], ["peer/memberships", "peer/reconfig"]],
   [["peer/peer.ts"], ["peer/keeping", "peer/"]],
