@@ -892,6 +892,18 @@ describe("the key table", () => {
     }
   });
 
+  it("shows which store takes the place of a missing one, and since when Java has both", () => {
+    const { effective } = good(ENSEMBLE);
+    for (const prefix of ["ssl", "ssl.quorum"]) {
+      for (const [side, store] of [["client", "keyStore"], ["server", "trustStore"]]) {
+        const name = `${prefix}.${side}.${store}.location`;
+        const { key, value } = effective.find(({ key }) => key.name === name);
+        assert.equal(value, `= ${prefix}.${store}`);
+        assert.match(key.remark, /3\.10/);
+      }
+    }
+  });
+
   it("every supported key is used", () => {
     const folder = new URL("../../lib/", import.meta.url);
     const names = readdirSync(folder, { recursive: true }).map(String);
