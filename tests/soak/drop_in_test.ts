@@ -9,6 +9,7 @@ import { after, before, describe, it } from "node:test";
 import { setTimeout as wait } from "node:timers/promises";
 import { ErrorCode } from "../../lib/txn/opcodes.ts";
 import { connect } from "../../mod.ts";
+import { lacking } from "../support/programs.ts";
 import {
   apacheHome,
   bareRoot,
@@ -22,7 +23,8 @@ import { fourLetter, freePorts } from "../support/servers/java.ts";
 import { doneOnce, eventually } from "../support/until.ts";
 
 const debian = await debianFiles("zookeeper");
-const noPodman = (await run(["podman", "--version"])).code !== 0 && "podman is not installed";
+const PROBES = ["nc", "wget", "curl"];
+const missing = lacking("podman", "runc", ...PROBES);
 const THREE = [0, 1, 2];
 
 async function childrenAt(port) {
@@ -93,7 +95,7 @@ describe("zkpeer as a drop-in", () => {
     },
   );
 
-  it("forms an ensemble of three containers from ZOO_* variables", { skip: noPodman }, async () => {
+  it("forms an ensemble of three containers from ZOO_* variables", { skip: missing }, async () => {
     const own = [
       "podman",
       `--root=${dir}/images`,
@@ -106,7 +108,7 @@ describe("zkpeer as a drop-in", () => {
     ];
     const podman = (...words) => output(...own, ...words);
     const limits = ["--network=host", "--ulimit=nofile=1024:1024", "--ulimit=nproc=1024:1024"];
-    await bareRoot(`${dir}/base`, "nc wget curl");
+    await bareRoot(`${dir}/base`, PROBES.join(" "));
     await output("tar", "-cf", `${dir}/base.tar`, "-C", `${dir}/base`, ".");
     await podman("import", `${dir}/base.tar`, "localhost/base");
     await podman(
@@ -125,12 +127,11 @@ describe("zkpeer as a drop-in", () => {
     const servers = THREE.map((i) =>
       `server.${i + 1}=127.0.0.1:${ports[3 + i]}:${ports[6 + i]};${ports[i]}`
     );
-    const forms = [[], ["--read-only"], [
-      "--read-only",
-      "--read-only-tmpfs=false",
-      "--user=1000",
-      "--cap-drop=all",
-    ]];
+    const forms = [
+      [],
+      ["--read-only"],
+      ["--read-only", "--read-only-tmpfs=false", "--user=1000", "--cap-drop=all"],
+    ];
     try {
       for (const i of THREE) {
         const extra = [
