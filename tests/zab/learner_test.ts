@@ -232,10 +232,12 @@ describe("a learner that gets a DIFF", () => {
 
   it("ends its role on a missing or second NEWLEADER, or one of another epoch (H-L11, H-L12)", () => {
     for (
-      const packets of [[UPTODATE], [newLeaderPacket(7n, "x")], [NEWLEADER, NEWLEADER], [
-        NEWLEADER,
-        UPTODATE,
-      ]]
+      const packets of [
+        [UPTODATE],
+        [newLeaderPacket(7n, "x")],
+        [NEWLEADER, NEWLEADER],
+        [NEWLEADER, UPTODATE],
+      ]
     ) {
       const harness = accepted();
       harness.hear(DIFF, ...packets);

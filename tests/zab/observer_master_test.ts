@@ -83,7 +83,11 @@ describe("an observer master", () => {
     const harness = new Harness({ syncMode: "trunc", zxid: zx(5, 0), upTo: zx(5, 0) });
     harness.commit(1);
     assert.deepEqual(harness.step("streamed"), ["NEWLEADER 0x500000000 +9"]);
-    assert.deepEqual(harness.hear(ACK), ["UPTODATE 0xffffffffffffffff", "INFORM 0x500000001"]);
+    assert.deepEqual(harness.hear(ACK), [
+      "UPTODATE 0xffffffffffffffff",
+      "INFORM 0x500000001",
+      "PING 0x500000001",
+    ]);
   });
 
   it("drops an observer that acknowledges a txn", () => {
@@ -117,6 +121,7 @@ describe("the backlog of a learner", () => {
       "INFORM",
       "INFORM",
       "INFORMANDACTIVATE",
+      "PING",
     ]);
     assert.deepEqual(harness.commit(1), ["INFORM 0x50000000a"]);
     assert.equal(harness.master.learners.logNeededFrom, null);

@@ -436,9 +436,9 @@ export class Learners {
       (quorums.isVoter(sid) || quorums.committed.membership.members.has(sid));
   }
 
-  ping(zxid: Zxid): void {
+  ping(zxid: Zxid, learners: Iterable<LearnerLink> = this.#state.links.values()): void {
     const ping = bare(PacketType.PING, zxid);
-    for (const learner of this.#state.links.values()) {
+    for (const learner of learners) {
       if (!learner.mayBePinged) continue;
       if (learner.isServing) learner.countPing(this.#state.now);
       this.#state.send(learner.link, ping);

@@ -45,7 +45,11 @@ export class ObserverMaster {
       greeted: (observer) => this.#greeted(observer),
       accepted: (observer) => this.#catchUpWhenLevel(observer),
       synced: (observer) => this.learners.serve(observer),
-      joined: (observer) => this.#state.observers.push(observer),
+      joined: (observer) => {
+        this.#state.observers.push(observer);
+        // Its clients wait for a receipt, which takes two reports (quorum.md 7.16).
+        this.learners.ping(this.#last, [observer]);
+      },
       acked: ({ isServing }, _first, last) => {
         if (!isServing || counterOf(last) === 0n) return;
         throw misplaced(bare(PacketType.ACK, last), "from an observer");
