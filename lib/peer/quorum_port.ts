@@ -70,11 +70,16 @@ export class QuorumPort {
     };
     const cancel = (): void => end(null);
     this.#endTest = cancel;
-    const listeners = listenAtAny(this.#network, at, {}, {
-      accepted: (link) => link.destroy(),
-      missed: () => {},
-      settled: (fault) => this.#clock.soon(() => end(fault)),
-    });
+    const listeners = listenAtAny(
+      this.#network,
+      at,
+      {},
+      {
+        accepted: (link) => link.destroy(),
+        missed: () => {},
+        settled: (fault) => this.#clock.soon(() => end(fault)),
+      },
+    );
   }
 
   /** This member may need the port now. */
@@ -94,14 +99,19 @@ export class QuorumPort {
   }
 
   #try(at: readonly Address[], done: (fault: Fault | null) => void): void {
-    const listeners: Closable[] = listenAtAny(this.#network, at, {}, {
-      accepted: (link) => link.destroy(),
-      missed: () => {},
-      settled: (fault) =>
-        this.#clock.soon(() => {
-          for (const listener of listeners) listener.close();
-          if (!this.#isStopped) done(fault);
-        }),
-    });
+    const listeners: Closable[] = listenAtAny(
+      this.#network,
+      at,
+      {},
+      {
+        accepted: (link) => link.destroy(),
+        missed: () => {},
+        settled: (fault) =>
+          this.#clock.soon(() => {
+            for (const listener of listeners) listener.close();
+            if (!this.#isStopped) done(fault);
+          }),
+      },
+    );
   }
 }

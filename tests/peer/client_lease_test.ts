@@ -110,6 +110,32 @@ describe("and if the others elect at once, while its server stays with the old l
   }
 });
 
+describe("and if its observer's reports pile up at a master that is then cut off", () => {
+  const [options, choose] = SERVERS["an observer of a follower"];
+  const LEADERS = { "under a zkpeer": [OURS, OURS, OURS], "under Java": [OURS, OURS, JAVA] };
+  for (const [name, kinds] of Object.entries(LEADERS)) {
+    it(
+      name,
+      () =>
+        stories([{ ...options, kinds: [...kinds, OURS] }, choose], [24_000, 36_000], piledUp, {
+          syncLimit: "20",
+        }),
+    );
+  }
+
+  /** The master passes reports on only at a PING, and none comes for half of the timeout. */
+  async function piledUp(sim, server, zk, dice) {
+    const { internet } = sim.cluster;
+    const [leader, master] = [sim.leader, sim.cluster.node(server.peer.ensemble.master)];
+    assert.notEqual(master, leader);
+    internet.cut(leader.host, master.host);
+    await sim.sleep(zk.timeoutMs / 2);
+    internet.cut(master.host, leader.host);
+    internet.heal(leader.host, master.host);
+    await assertToldFirst(sim, server, zk, dice);
+  }
+});
+
 describe("a holder whose own packets are lost is closed before its lock is free", () => {
   for (const [name, row] of Object.entries(SERVERS)) {
     it(name, () =>
@@ -141,6 +167,18 @@ describe("a leader's pause of a third of the timeout disconnects nobody", () => 
       }));
   }
 });
+
+it("an observer of a follower has its first receipt about half a tick after an election", () =>
+  stories(SERVERS["an observer of a follower"], [2 * TICK_MS], async (sim, server) => {
+    sim.leader.crash();
+    await sim.until(() => server.roleName !== "observing");
+    await sim.until(() => server.peer.server !== null);
+    const { server: serving } = server.peer;
+    let hasReceipt = false;
+    const reportArrived = serving.reportArrived.bind(serving);
+    serving.reportArrived = () => (hasReceipt = true, reportArrived());
+    await sim.until(() => hasReceipt, 0.6 * TICK_MS);
+  }));
 
 it("a leader's pause of a third of the shortest timeout takes at most half of kazoo's patience", () =>
   stories(

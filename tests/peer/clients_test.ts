@@ -33,19 +33,18 @@ class World {
       },
       dial: () => ({ close: () => {} }),
     };
-    this.port = new ClientListener({ network, note: () => {}, clock }, {
-      at: { host: "", port: 2181 },
-      backlog: -1,
-      keepAlive: false,
-      secure: false,
-      auth: DEFAULT_AUTH,
-      idleMs: IDLE,
-    }, {
-      bound: () => {},
-      fatal: () => {},
-      busy: () => {},
-      word: (word) => `the answer to ${word}`,
-    });
+    this.port = new ClientListener(
+      { network, note: () => {}, clock },
+      {
+        at: { host: "", port: 2181 },
+        backlog: -1,
+        keepAlive: false,
+        secure: false,
+        auth: DEFAULT_AUTH,
+        idleMs: IDLE,
+      },
+      { bound: () => {}, fatal: () => {}, busy: () => {}, word: (word) => `the answer to ${word}` },
+    );
     this.port.listen();
   }
 

@@ -28,11 +28,16 @@ class Member {
       lostLogs: { record: (sids, epoch) => this.recorded.push(`${sids} in epoch ${epoch}`) },
     };
     const electorate = { sid: 1n, voters: new Set([1n, 2n, 3n]), weightOf: () => 1n };
-    this.voter = new EmptyVoter(ports, { dbAutocreate, dataDir: "/data" }, { accepted, current }, {
-      electorate: () => ({ ...electorate, isVoter: this.isVoter, isQuorum: (s) => s.size >= 2 }),
-      abstains: () => this.abstains,
-      floorChanged: (floor) => this.floors.push(floor),
-    });
+    this.voter = new EmptyVoter(
+      ports,
+      { dbAutocreate, dataDir: "/data" },
+      { accepted, current },
+      {
+        electorate: () => ({ ...electorate, isVoter: this.isVoter, isQuorum: (s) => s.size >= 2 }),
+        abstains: () => this.abstains,
+        floorChanged: (floor) => this.floors.push(floor),
+      },
+    );
     zxids.forEach((zxid, at) => this.hear(BigInt(2 + at), zxid));
   }
 

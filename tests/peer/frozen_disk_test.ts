@@ -31,11 +31,11 @@ async function assertSameEverywhere(sim, state) {
 }
 
 describe("a learner that lacks more than the leader has in memory", () => {
-  const rows = [["works", null, "diff"], ["thaws soon", 300, "diff"], [
-    "stays frozen",
-    1e4,
-    "snap",
-  ]];
+  const rows = [
+    ["works", null, "diff"],
+    ["thaws soon", 300, "diff"],
+    ["stays frozen", 1e4, "snap"],
+  ];
   for (const [does, frozenMs, by] of rows) {
     for (const seed of [1, 2, 3]) {
       it(

@@ -125,11 +125,10 @@ it("a guest needs the users of a member that demands SASL only for clients of it
 it("the metrics port of a guest has the address of the option, and the TLS that is set", () => {
   const lines = ["metricsProvider.httpHost=c", "metricsProvider.httpsPort=1"];
   const { prometheus } = configOf(lines, { metrics: bare });
-  assert.deepEqual([prometheus?.host, prometheus?.port, prometheus?.tls?.clientAuth], [
-    "127.0.0.1",
-    9,
-    "need",
-  ]);
+  assert.deepEqual(
+    [prometheus?.host, prometheus?.port, prometheus?.tls?.clientAuth],
+    ["127.0.0.1", 9, "need"],
+  );
   assert.equal(configOf(lines, { metrics: at("b") }).prometheus?.host, "b");
   assert.equal(configOf([], { metrics: at("::") }).prometheus?.host, "");
 });
@@ -137,12 +136,10 @@ it("the metrics port of a guest has the address of the option, and the TLS that 
 it("a guest uses no file of a member", () => {
   const lines = ["dataLogDir=/logs", "audit.enable=true", "auditlog.file=/audit"];
   const config = configOf(lines, { client: at("b"), settings: ["dataDir=/member"] });
-  assert.deepEqual([config.dataDir, config.dataLogDir, config.auditFile, config.configPath], [
-    "/guest",
-    "/guest",
-    null,
-    null,
-  ]);
+  assert.deepEqual(
+    [config.dataDir, config.dataLogDir, config.auditFile, config.configPath],
+    ["/guest", "/guest", null, null],
+  );
   assert.match(config.warned, /dataDir has no effect on an observer; use --data-dir/);
 });
 

@@ -82,9 +82,10 @@ describe("a guest", () => {
     const texts = votes.map(({ bytes }) =>
       Array.from(bytes, (b) => b.toString(16).padStart(2, "0")).join("")
     );
-    assert.deepEqual([...new Set(texts)], [
-      `0000002800000000${nobody}${nobody}${"0".repeat(16)}${nobody}00000001`,
-    ]);
+    assert.deepEqual(
+      [...new Set(texts)],
+      [`0000002800000000${nobody}${nobody}${"0".repeat(16)}${nobody}00000001`],
+    );
   });
 
   it("greets the leader with one id in every run, and election ports with another each time", () => {

@@ -12,17 +12,21 @@ describe("a hand-over", () => {
   const ROWS = [
     ["is ready when all is committed", null, [5, "commit"], ["5 ready"]],
     ["is late after a second", null, [1000, "commit"], ["1000 late"]],
-    ["gives the successor one more txn", 2n, ["commit", 5, "ack", 5, "ack"], [
-      "5 favour 2",
-      "10 ready",
-    ]],
+    [
+      "gives the successor one more txn",
+      2n,
+      ["commit", 5, "ack", 5, "ack"],
+      ["5 favour 2", "10 ready"],
+    ],
     ["favours nobody while a write is open", 2n, ["ack"], ["1000 late"]],
     ["favours no successor that lags", 2n, ["commit"], ["1000 late"]],
     ["favours nobody once it is late", 2n, [1000, "commit", "ack"], ["1000 late"]],
-    ["cannot be late once it has favoured", 2n, ["commit", 900, "ack"], [
-      "900 favour 2",
-      "1900 ready",
-    ]],
+    [
+      "cannot be late once it has favoured",
+      2n,
+      ["commit", 900, "ack"],
+      ["900 favour 2", "1900 ready"],
+    ],
     ["ends with the role", 2n, [5, "end", "commit", "ack"], ["5 ended"]],
     ["has only one result", null, ["commit", "end"], ["0 ready"]],
   ];

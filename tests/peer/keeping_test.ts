@@ -142,10 +142,10 @@ describe("a member whose leader dies", () => {
       const zk = await sim.at(sim.others[0], { onLost: () => losses += 1 });
       const { sessionId } = zk;
       await diesBeforeCommit(sim, 1, () => zk.close());
-      assert.deepEqual([losses, sim.cluster.leader().peer.tree.sessions.has(sessionId)], [
-        0,
-        false,
-      ]);
+      assert.deepEqual(
+        [losses, sim.cluster.leader().peer.tree.sessions.has(sessionId)],
+        [0, false],
+      );
     }),
   );
 
@@ -233,10 +233,10 @@ describe("a member whose leader dies", () => {
       await zk.create("/a");
       assert.deepEqual(zk.seen, []);
       const gauges = new Map(node.peer.hold.gauges());
-      assert.deepEqual([gauges.get("hold_kept_clients"), gauges.get("hold_closed_timeout")], [
-        1,
-        0,
-      ]);
+      assert.deepEqual(
+        [gauges.get("hold_kept_clients"), gauges.get("hold_closed_timeout")],
+        [1, 0],
+      );
     }),
   );
 
@@ -330,10 +330,10 @@ describe("a member closes a client", () => {
       for (const node of [sim.leader, sim.others[1]]) node.pause();
       await sim.until(() => sim.others[0].peer.server === null);
       await sim.sleep(500);
-      assert.deepEqual([zk.seen, sim.holds.get(sim.others[0])], [
-        ["suspended"],
-        closedFor("timeout"),
-      ]);
+      assert.deepEqual(
+        [zk.seen, sim.holds.get(sim.others[0])],
+        [["suspended"], closedFor("timeout")],
+      );
     }),
   );
 

@@ -172,11 +172,10 @@ describe("the lobby", () => {
     const [first, late, last] = [300, 100, 200].map((ms) => stage.enter(request(ms)));
     stage.clock.mono = 100;
     assert.deepEqual(stage.lobby.takeAll().map(({ link }) => [first, last].indexOf(link)), [0, 1]);
-    assert.deepEqual([late.state, stage.lobby.isEmpty, stage.clock.alarm], [
-      "destroyed",
-      true,
-      null,
-    ]);
+    assert.deepEqual(
+      [late.state, stage.lobby.isEmpty, stage.clock.alarm],
+      ["destroyed", true, null],
+    );
   });
 
   it("sets its timer again after it was empty", () => {

@@ -149,10 +149,10 @@ describe("a deep truncation at a member that has served", () => {
     member.cutTo([1]);
     assert.equal(member.said, "warn: may be lost");
     member.watch.step({ type: "served", tree: treeOf([1, 2, OPEN]), confirms: true });
-    assert.deepEqual([member.said, member.watch.isUnconfirmed], [
-      "warn: may be lost,error: lost",
-      false,
-    ]);
+    assert.deepEqual(
+      [member.said, member.watch.isUnconfirmed],
+      ["warn: may be lost,error: lost", false],
+    );
   });
 
   it("needs a snapshot after an earlier cut, because the files are no longer whole", () => {

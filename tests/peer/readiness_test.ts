@@ -29,12 +29,15 @@ it("a member is ready from the end of its sync until it loses its quorum", () =>
     assert.equal(page(member, "live"), "200 live: the server answers");
     return member.peer.server !== null;
   });
-  assert.deepEqual([...seen], [
-    "503 not ready: the server has no quorum",
-    "503 not ready: the server is agreeing on an epoch with its quorum",
-    "503 not ready: the server is syncing",
-    "200 ready: the server serves as follower",
-  ]);
+  assert.deepEqual(
+    [...seen],
+    [
+      "503 not ready: the server has no quorum",
+      "503 not ready: the server is agreeing on an epoch with its quorum",
+      "503 not ready: the server is syncing",
+      "200 ready: the server serves as follower",
+    ],
+  );
   other.crash();
   assert.ok(world.runFor(60_000, () => page(member, "ready").endsWith("has no quorum")));
 });

@@ -163,20 +163,25 @@ describe("a leader that wants results from after 30 s", () => {
   const ROWS = [
     ["has a zkpeer repeat its tests once", ZKPEER, [...ASK, ...ASK], ["repeat"]],
     ["does not ask Java", JAVA, ASK, []],
-    ["asks on while tests are open", tells({ doubts: ["disk-fails"] }), [...ASK, ...ASK], [
-      "repeat",
-      "tell",
-    ]],
+    [
+      "asks on while tests are open",
+      tells({ doubts: ["disk-fails"] }),
+      [...ASK, ...ASK],
+      ["repeat", "tell"],
+    ],
     ["asks only once for many looks", ZKPEER, ["consult", "consult", 12_000], ["repeat", "tell"]],
-    ["asks anew if the question was lost", ZKPEER, [REFUSED, "consult", 1, ZKPEER, 1500, ...ASK], [
-      "",
-      "tell",
-      "repeat",
-    ]],
-    ["does not send a voter that may be Java by now the zkpeer's greeting", ZKPEER, [
-      "looks",
-      ...ASK,
-    ], ["tell"]],
+    [
+      "asks anew if the question was lost",
+      ZKPEER,
+      [REFUSED, "consult", 1, ZKPEER, 1500, ...ASK],
+      ["", "tell", "repeat"],
+    ],
+    [
+      "does not send a voter that may be Java by now the zkpeer's greeting",
+      ZKPEER,
+      ["looks", ...ASK],
+      ["tell"],
+    ],
   ];
   for (const [claim, side, events, asked] of ROWS) {
     it(claim, () => {

@@ -908,6 +908,13 @@ export const GUARD_MUTANTS = rows<string>(
     "peer/moves",
   ],
   [
+    "an observer master lets a probe overtake two reports",
+    "peer/roles/observer_port.ts",
+    "this.#heldProbes ??= [];",
+    "{}",
+    "peer/client_lease",
+  ],
+  [
     "a report asks for no spare time",
     "peer/roles/learner.ts",
     "this.isRelayed ? tickMs : tickMs / 2",

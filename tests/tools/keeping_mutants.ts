@@ -76,10 +76,13 @@ export const KEEPING_MUTANTS: readonly Mutant[] = [
   {
     name: "a write of the history is forwarded again",
     file: "server/server.ts",
-    changes: [[
-      "const write = state.pending.committed(txn);",
-      "const write = this.#keeping ? null : state.pending.committed(txn);",
-    ], ["else if (state.bySession.size > 0)", "else if (false)"]],
+    changes: [
+      [
+        "const write = state.pending.committed(txn);",
+        "const write = this.#keeping ? null : state.pending.committed(txn);",
+      ],
+      ["else if (state.bySession.size > 0)", "else if (false)"],
+    ],
   },
   {
     name: "a txn of a client that has moved is taken for its old request",

@@ -409,10 +409,13 @@ export const MUTANTS: readonly Mutant[] = [
   {
     name: "a torn record at the end of the log is accepted",
     file: "store/log/reader.ts",
-    changes: [[
-      "checksumHigh !== 0 || adler32OfView(ADLER32_START, window.view, start, stop) !== checksum",
-      "checksumHigh !== 0",
-    ], ["if (window.bytes[stop] !== RECORD_END) return", "if (stop < 0) return"]],
+    changes: [
+      [
+        "checksumHigh !== 0 || adler32OfView(ADLER32_START, window.view, start, stop) !== checksum",
+        "checksumHigh !== 0",
+      ],
+      ["if (window.bytes[stop] !== RECORD_END) return", "if (stop < 0) return"],
+    ],
   },
   {
     name: "the counter of zxids exceeds its maximum",
@@ -711,11 +714,10 @@ export const MUTANTS: readonly Mutant[] = [
   {
     name: "nobody notices a flush that hangs",
     file: "peer/self_test/hang.ts",
-    changes: [["this.#looks + 1 : 0", "0 : 0"], [
-      "this.#testFrom(0,",
-      "this.#testFrom(this.#dirs.length,",
-      "peer/self_test/disk.ts",
-    ]],
+    changes: [
+      ["this.#looks + 1 : 0", "0 : 0"],
+      ["this.#testFrom(0,", "this.#testFrom(this.#dirs.length,", "peer/self_test/disk.ts"],
+    ],
     isVerdict: true,
   },
   {

@@ -11,8 +11,9 @@ import { type Epoch, hex, type SessionId, type Sid, type Zxid } from "../../base
 import type { Clock, Closable, Instant, Link, Millis } from "../../ports.ts";
 import { kindOf } from "../../server/op_kinds.ts";
 import { REFUSAL } from "../../server/request.ts";
-import { OpCode } from "../../txn/opcodes.ts";
+import { OpCode, PacketType } from "../../txn/opcodes.ts";
 import type { Txn } from "../../txn/txn.ts";
+import { PROBE_SESSION } from "../../wire/packets.ts";
 import type { ForwardedRequest, LeaderEffect, LearnerView } from "../../zab/leader/events.ts";
 import { ObserverMaster, type ObserverMasterEvent } from "../../zab/serving/observer_master.ts";
 import { listenAtAny } from "../links/listen_any.ts";
@@ -52,6 +53,13 @@ export class ObserverPort {
   /** The observers that wait for the leader's answer, in the order of their requests. */
   readonly #revalidations = new Map<SessionId, number[]>();
   #touched = new Map<SessionId, Millis>();
+  /** The observers that have answered a PING since this server last did. */
+  readonly #reporters = new Set<number>();
+  /**
+   * The timeouts of the probes that wait for our next report; null while probes pass. An observer
+   * takes an answer as the receipt for its report before the last, so that must have left first.
+   */
+  #heldProbes: Millis[] | null = null;
   /** For each session with forwarded writes that are not committed yet: the cxid of the last. */
   readonly #lastWrites = new Map<SessionId, number>();
   /** Where a session has moved through this server: an observer's link, or null for itself. */
@@ -97,16 +105,21 @@ export class ObserverPort {
         why: fault.message,
         hint: "see observerMasterPort; observers use other members",
       });
-    this.#listeners = listenAtAny(context.network, bind, { keepAlive }, {
-      accepted: (link) => this.#accepted(link),
-      missed: (_at, fault) => warn(fault),
-      settled: (fault) => {
-        if (fault !== null) return warn(fault);
-        context.note("info", "follower", "serving observers", {
-          at: bind.map(listenerText).join(","),
-        });
+    this.#listeners = listenAtAny(
+      context.network,
+      bind,
+      { keepAlive },
+      {
+        accepted: (link) => this.#accepted(link),
+        missed: (_at, fault) => warn(fault),
+        settled: (fault) => {
+          if (fault !== null) return warn(fault);
+          context.note("info", "follower", "serving observers", {
+            at: bind.map(listenerText).join(","),
+          });
+        },
       },
-    });
+    );
     this.#step({ type: "time" });
   }
 
@@ -181,6 +194,19 @@ export class ObserverPort {
     return touched;
   }
 
+  /** The sessions of {@link touched} are on their way to the leader. */
+  reported(): void {
+    const held = this.#heldProbes ?? [];
+    this.#heldProbes = null;
+    this.#reporters.clear();
+    for (const timeoutMs of held) this.#upstream.revalidate(PROBE_SESSION, timeoutMs);
+  }
+
+  #reportCame(link: number): void {
+    if (this.#reporters.has(link) && this.#touched.size > 0) this.#heldProbes ??= [];
+    this.#reporters.add(link);
+  }
+
   flushTurn(): void {
     for (const [link, observer] of this.#observers) {
       if (observer.stream === null) observer.packets.flush();
@@ -216,7 +242,10 @@ export class ObserverPort {
     const link = this.#nextLink++;
     const packets = new PacketLink(accepted, INTRODUCTION_MAX, {
       heard: () => this.#master.learners.heard(link, this.#now().mono),
-      packet: (packet) => this.#step({ type: "packet", link, packet }),
+      packet: (packet) => {
+        if (packet.type === PacketType.PING) this.#reportCame(link);
+        this.#step({ type: "packet", link, packet });
+      },
       drained: () => this.#context.busy(),
       closed: (why) => {
         const observer = this.#syncs.forget(link);
@@ -270,6 +299,9 @@ export class ObserverPort {
         const asked = this.#revalidations.get(sessionId);
         if (asked === undefined) this.#revalidations.set(sessionId, [link]);
         else asked.push(link);
+        if (sessionId === PROBE_SESSION && this.#heldProbes !== null) {
+          return void this.#heldProbes.push(timeoutMs);
+        }
         this.moved(sessionId, link);
         return this.#upstream.revalidate(sessionId, timeoutMs);
       }

@@ -25,10 +25,11 @@ function record(name: string, root: string, seen: Map<string, string>): void {
 }
 
 for (
-  const [start, packing] of [["startEnsemble", ""], ["startServer", "gz"], [
-    "startServer",
-    "snappy",
-  ]]
+  const [start, packing] of [
+    ["startEnsemble", ""],
+    ["startServer", "gz"],
+    ["startServer", "snappy"],
+  ]
 ) {
   const dataDir = fs.mkdtempSync(join(tmpdir(), "zkpeer-record-"));
   const settings = [
