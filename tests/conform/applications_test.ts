@@ -112,10 +112,10 @@ describe("the report of a server", () => {
         all.some(({ path, acl }) => acl && path === part.path)
       );
     for (
-      const [isRefused, operation] of [[hasEphemeral, "ephemeral nodes"], [
-        setsNew,
-        "setData of a new ephemeral node",
-      ]]
+      const [isRefused, operation] of [
+        [hasEphemeral, "ephemeral nodes"],
+        [setsNew, "setData of a new ephemeral node"],
+      ]
     ) {
       for (const answer of [-6, -100, -101, "closes"]) {
         const out = await reportOf(() => refusing(isRefused, answer), "multi/1 multi/14");

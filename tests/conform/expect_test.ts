@@ -268,10 +268,10 @@ describe("--write-expect", () => {
     writeFileSync(file, "");
     symlinkSync(file, link);
     await scripted(".", { expect: other, writeExpect: link });
-    assert.deepEqual([lstatSync(link).isSymbolicLink(), content()], [
-      true,
-      `${HEAD}# why\n${FLAKY}# Tested cases: create/1-2\n`,
-    ]);
+    assert.deepEqual(
+      [lstatSync(link).isSymbolicLink(), content()],
+      [true, `${HEAD}# why\n${FLAKY}# Tested cases: create/1-2\n`],
+    );
     for (const path of [link, other]) rmSync(path);
   });
 });

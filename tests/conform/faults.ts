@@ -639,9 +639,10 @@ const SET: readonly (readonly [settings: readonly string[], ids: readonly string
     ["extendedTypesEnabled=true", "enforceQuota=true", "znode.container.checkIntervalMs=200"],
     ["create/17", "create/20", "create/21", "create/22", "limits/5"],
   ],
-  [["sessionRequireClientSASLAuth=true", `java.security.auth.login.config=${usersFile()}`], [
-    "auth/8",
-  ]],
+  [
+    ["sessionRequireClientSASLAuth=true", `java.security.auth.login.config=${usersFile()}`],
+    ["auth/8"],
+  ],
 ];
 const UPGRADED = ["localSessionsEnabled=true", "localSessionsUpgradingEnabled=true"];
 /** Without a majority, a server is read-only or does not serve. */
@@ -820,10 +821,11 @@ async function write(isWhole: boolean): Promise<void> {
 /** What differs between two runs. */
 const OWN = /\/zkpeer-conform-\w+|0x[0-9a-f]{3,}|[0-9a-f]{13,}/g;
 
-const pageOf = (rows: ReadonlyMap<string, Row>): string =>
-  `${HEAD}${
-    FAULTS.map(([what]) => `| a server ${what} | ${rows.get(what)?.join(" | ")} |\n`).join("")
-  }
+const pageOf = (
+  rows: ReadonlyMap<string, Row>,
+): string => `${HEAD}${
+  FAULTS.map(([what]) => `| a server ${what} | ${rows.get(what)?.join(" | ")} |\n`).join("")
+}
 ## Client libraries
 
 | fault | case |

@@ -75,10 +75,13 @@ describe("a run that writes the known failures", () => {
   it("passes although cases fail, and lists one that fails only in a repeat", async () => {
     const rows = [FAILS, (round) => round === 3 ? FAILS : PASSES, PASSES];
     const { hasPassed, written } = await judged(rows, WRITE);
-    assert.deepEqual([hasPassed, written.match(/^a\S+ +\S+/gm)], [true, [
-      "a/1  [fails]",
-      "a/2  [flaky]",
-    ]]);
+    assert.deepEqual(
+      [hasPassed, written.match(/^a\S+ +\S+/gm)],
+      [true, [
+        "a/1  [fails]",
+        "a/2  [flaky]",
+      ]],
+    );
   });
 
   it("names as tested no case that was skipped in any try, unless the user left it out", async () => {

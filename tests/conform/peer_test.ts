@@ -25,7 +25,7 @@ const OWN = Array.from(
 const QUICK = PLANTED.filter(({ manner }) => manner === "wrong");
 
 describe("zkpeer conform peer", () => {
-  // All servers run at the same time: they wait more than they work.
+  // Several servers run at the same time: they wait more than they work.
   const own: Promise<string[]>[] = [];
   const found: Promise<string | null>[] = [];
   before(() => {

@@ -79,11 +79,15 @@ describe("zkpeer conform proxy", () => {
     );
     const lines: string[] = [];
     try {
-      await compareProxy(choose(["create/1", "acl/10"]), {
-        ...COMMON,
-        address: { host: "127.0.0.1", port: faulty.port },
-        progressed: (text) => lines.push(text),
-      }, { host: "127.0.0.1", port: server.port });
+      await compareProxy(
+        choose(["create/1", "acl/10"]),
+        {
+          ...COMMON,
+          address: { host: "127.0.0.1", port: faulty.port },
+          progressed: (text) => lines.push(text),
+        },
+        { host: "127.0.0.1", port: server.port },
+      );
     } finally {
       await faulty.stop();
     }
@@ -103,12 +107,16 @@ describe("zkpeer conform proxy", () => {
     await zk.create("/before", null);
     const created = [];
     try {
-      const { outcomes } = await compareProxy(choose(["read/4", "read/8", "read/11"]), {
-        ...COMMON,
-        address: { host: "127.0.0.1", port: outer.port },
-        ended: ({ case: { id } }) =>
-          void (id === "read/8" && created.push(zk.create(`/${created.length}`, null))),
-      }, { host: "127.0.0.1", port: server.port });
+      const { outcomes } = await compareProxy(
+        choose(["read/4", "read/8", "read/11"]),
+        {
+          ...COMMON,
+          address: { host: "127.0.0.1", port: outer.port },
+          ended: ({ case: { id } }) =>
+            void (id === "read/8" && created.push(zk.create(`/${created.length}`, null))),
+        },
+        { host: "127.0.0.1", port: server.port },
+      );
       await Promise.all(created);
       assert.deepEqual(outcomes.map(({ wrong }) => wrong), [[], [], []]);
     } finally {

@@ -92,11 +92,10 @@ const ROWS = [
 describe("what was wrong", () => {
   for (const [wrong, isRetried, cause, sentence] of ROWS) {
     it(`decides, and its words do not: ${sentence}`, () => {
-      assert.deepEqual([deservesRetry(failed(wrong)), causeOf(wrong), sentenceOf(wrong)], [
-        isRetried,
-        cause,
-        sentence,
-      ]);
+      assert.deepEqual(
+        [deservesRetry(failed(wrong)), causeOf(wrong), sentenceOf(wrong)],
+        [isRetried, cause, sentence],
+      );
       const quoting = [field("path", sentence, "/a"), reason(sentence)];
       assert.deepEqual(quoting.map(causeOf), ["gets path wrong", sentence]);
       for (const outcome of quoting.map(failed)) {

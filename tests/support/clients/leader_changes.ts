@@ -77,11 +77,14 @@ export function testStepDowns(count) {
             await writers.allWrite();
           }
           assert.deepEqual(writers.report().troubles, []);
-          assert.deepEqual([states(), holders.map(({ exit }) => exit())], [before, [
-            null,
-            null,
-            null,
-          ]]);
+          assert.deepEqual(
+            [states(), holders.map(({ exit }) => exit())],
+            [before, [
+              null,
+              null,
+              null,
+            ]],
+          );
         } finally {
           await Promise.all(holders.map((holder) => holder.stop()));
         }

@@ -16,10 +16,7 @@ export const PURE_CLIENT: Recipe = {
 
 export const NATIVE_CLIENT: Recipe = {
   name: `zookeeper-${NATIVE}`,
-  needs: [["npm", "--version"], ["node", "--version"], ["make", "--version"], [
-    "cc",
-    "--version",
-  ]],
+  needs: [["npm", "--version"], ["node", "--version"], ["make", "--version"], ["cc", "--version"]],
   steps: [
     ["npm", "init", "-y"],
     // Newer npm versions run install scripts only on request, so the test runs them itself.

@@ -117,10 +117,10 @@ const laws: Record<string, Step> = {
     disk.write(`${dir}/a`, 0, text("new"));
     disk.flush(`${dir}/a`, second.done);
     assert.equal(await second.over(), null);
-    assert.deepEqual([disk.read(`${dir}/a`), disk.read(`${dir}/b`)], [
-      text("new"),
-      text("old file"),
-    ]);
+    assert.deepEqual(
+      [disk.read(`${dir}/a`), disk.read(`${dir}/b`)],
+      [text("new"), text("old file")],
+    );
     assert.throws(() => disk.move(`${dir}/none`, `${dir}/c`), Fault);
   },
   "a list is sorted": ({ disk, dir }) => {

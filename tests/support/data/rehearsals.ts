@@ -63,8 +63,10 @@ export async function rehearseSeed(seed: number): Promise<number> {
     const configure = (root) =>
       fs.writeFileSync(
         `${root}/zoo.cfg`,
-        lines.join("\n").replace(/ROOT|CLIENT|ADMIN|QUORUM|ELECTION|SPARE/g, (name) =>
-          ports[name] ?? root),
+        lines.join("\n").replace(
+          /ROOT|CLIENT|ADMIN|QUORUM|ELECTION|SPARE/g,
+          (name) => ports[name] ?? root,
+        ),
       );
     configure(dir);
     execFileSync("cp", ["-a", dir, copy]);

@@ -163,10 +163,10 @@ export const ANSWER_TRAITS = {
     middle: { keyOf: rsa },
   },
   "the answer revokes with SHA-1 and ECDSA": { answer: { state: "revoked", hash: "sha1" } },
-  "the answer is good with SHA-1": good({ hash: "sha1" }, {
-    middle: { keyOf: rsa },
-    row: Row.sha1,
-  }),
+  "the answer is good with SHA-1": good(
+    { hash: "sha1" },
+    { middle: { keyOf: rsa }, row: Row.sha1 },
+  ),
   "the answer is old": good(EXPIRED),
   "the answer is new and has no end": good({ days: [0] }),
   "the answer is a day old and has no end": good({ days: [-1] }),

@@ -50,16 +50,20 @@ export class OwnMember {
     const overrides = made.cfg(sid).split("\n").filter((line) => line !== "");
     const loaded = loadConfig({ path: null, readFile: () => null, overrides, myid: `${sid}` });
     if (!loaded.ok) throw new Error(JSON.stringify(loaded.complaints));
-    this.peer = new Peer(loaded.config, {
-      newClock: () => new HostClock(),
-      network: new HostNetwork(),
-      disk: new HostDisk(),
-      random: new HostRandom(),
-      note: (_level, area, text, facts) => {
-        const told = JSON.stringify(facts, (_, v) => typeof v === "bigint" ? `${v}` : v);
-        this.notes.push(`${area}: ${text} ${told} (${dataDir})`);
+    this.peer = new Peer(
+      loaded.config,
+      {
+        newClock: () => new HostClock(),
+        network: new HostNetwork(),
+        disk: new HostDisk(),
+        random: new HostRandom(),
+        note: (_level, area, text, facts) => {
+          const told = JSON.stringify(facts, (_, v) => typeof v === "bigint" ? `${v}` : v);
+          this.notes.push(`${area}: ${text} ${told} (${dataDir})`);
+        },
       },
-    }, { failed: (fault) => this.faults.push(fault), role: () => {}, bound: () => {} });
+      { failed: (fault) => this.faults.push(fault), role: () => {}, bound: () => {} },
+    );
     this.peer.start();
   }
 

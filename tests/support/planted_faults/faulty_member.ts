@@ -81,17 +81,18 @@ export const vote =
   };
 
 /** A fault in packets of one type. Null: the packet is lost. */
-export const packet = (
-  type: PacketType,
-  change: (packet: QuorumPacket) => Fate<QuorumPacket> | Partial<QuorumPacket>,
-) =>
-(one: QuorumPacket): Fate<QuorumPacket> => {
-  if (one.type !== type) return [one];
-  const changed = change(one);
-  return typeof changed === "string" || Array.isArray(changed)
-    ? changed as Fate<QuorumPacket>
-    : [{ ...one, ...changed }];
-};
+export const packet =
+  (
+    type: PacketType,
+    change: (packet: QuorumPacket) => Fate<QuorumPacket> | Partial<QuorumPacket>,
+  ) =>
+  (one: QuorumPacket): Fate<QuorumPacket> => {
+    if (one.type !== type) return [one];
+    const changed = change(one);
+    return typeof changed === "string" || Array.isArray(changed)
+      ? changed as Fate<QuorumPacket>
+      : [{ ...one, ...changed }];
+  };
 
 export interface FaultyMember {
   readonly options: Omit<PeerRunOptions, "release">;
@@ -125,13 +126,17 @@ export async function faultyMember(
     }
     mkdirSync(join(dir, "data"), { recursive: true });
     writeFileSync(join(dir, "data", "initialize"), ""); // as the command does
-    peer = new Peer(config, {
-      newClock: () => new HostClock(),
-      network: new FaultyNetwork(fault, ensemble),
-      disk: new HostDisk(),
-      random: new HostRandom(),
-      note: () => {},
-    }, { failed: () => {}, role: () => {}, bound: () => {} });
+    peer = new Peer(
+      config,
+      {
+        newClock: () => new HostClock(),
+        network: new FaultyNetwork(fault, ensemble),
+        disk: new HostDisk(),
+        random: new HostRandom(),
+        note: () => {},
+      },
+      { failed: () => {}, role: () => {}, bound: () => {} },
+    );
     peer.start();
     return Promise.resolve();
   };

@@ -17,17 +17,29 @@ const TIMES: Readonly<Record<Manner, Parameters<typeof faultyMember>[1]>> = {
   deaf: { patienceMs: 3_000, quietMs: 300, limitTicks: 5 },
 };
 
+/**
+ * All servers share one event loop. With dozens of them, a pass of it takes seconds on a busy
+ * machine, and their dials time out.
+ */
+const TRIALS_AT_ONCE = 8;
+const waiting: (() => void)[] = [];
+let running = 0;
+
 async function trial(
   cases: readonly PeerCase[],
   fault: MemberFault,
   times: Parameters<typeof faultyMember>[1],
 ): Promise<readonly Outcome[]> {
-  const member = await faultyMember(fault, times);
+  if (++running > TRIALS_AT_ONCE) await new Promise((begin) => waiting.push(begin));
+  let member;
   try {
+    member = await faultyMember(fault, times);
     const { outcomes } = await runPeerCases(cases, { ...member.options, release: "3.9.6" });
     return outcomes;
   } finally {
-    member.clear();
+    member?.clear();
+    running -= 1;
+    waiting.shift()?.();
   }
 }
 

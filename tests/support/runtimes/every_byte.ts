@@ -36,10 +36,10 @@ async function launchOf(line) {
   const { dir, why } = await install({
     name: line.replace("@", "-"),
     needs: [["npm", "--version"]],
-    steps: [["npm", "install", "--prefix", "{dir}", "--no-save", line], [
-      `{dir}/node_modules/.bin/${runtime}`,
-      "--version",
-    ]],
+    steps: [
+      ["npm", "install", "--prefix", "{dir}", "--no-save", line],
+      [`{dir}/node_modules/.bin/${runtime}`, "--version"],
+    ],
   });
   assert.ok(dir, why);
   const executable = join(dir, "node_modules", runtime === "deno" ? "deno/deno" : "node/bin/node");

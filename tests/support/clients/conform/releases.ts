@@ -84,12 +84,10 @@ export const aiozk: Release = {
   installed: await install({
     name: "aiozk-0.32.0",
     needs: [["python3", "--version"]],
-    steps: [["python3", "-m", "venv", "env"], [
-      "env/bin/pip",
-      "install",
-      "--quiet",
-      "aiozk==0.32.0",
-    ]],
+    steps: [
+      ["python3", "-m", "venv", "env"],
+      ["env/bin/pip", "install", "--quiet", "aiozk==0.32.0"],
+    ],
   }),
   command: ["env/bin/python", join(here, "aiozk_program.py")],
 };
