@@ -133,12 +133,10 @@ describe("arguments", () => {
 
   it("are null, empty and false when absent, and text is not converted", () => {
     const { options, words } = read("0123");
-    assert.deepEqual({ ...options, words }, {
-      port: null,
-      set: [],
-      verbose: false,
-      words: ["0123"],
-    });
+    assert.deepEqual(
+      { ...options, words },
+      { port: null, set: [], verbose: false, words: ["0123"] },
+    );
   });
 
   it("accept -Dkey=value for --set key=value", () => {
@@ -300,10 +298,10 @@ describe("commands", () => {
     assert.ok(names.includes("conform peer"));
     for (const name of names) {
       const { code, io } = await run([...name.split(" "), "--qqqqqq"]);
-      assert.deepEqual([code, io.err()], [
-        2,
-        `zkpeer ${name}: unknown option --qqqqqq\ntry zkpeer ${name} --help\n`,
-      ]);
+      assert.deepEqual(
+        [code, io.err()],
+        [2, `zkpeer ${name}: unknown option --qqqqqq\ntry zkpeer ${name} --help\n`],
+      );
     }
   });
 
@@ -331,10 +329,10 @@ describe("commands", () => {
 
   it("an unknown command or option is answered with the nearest one", async () => {
     const command = await run(["srve"]);
-    assert.deepEqual([command.code, command.io.err()], [
-      2,
-      "unknown command srve; did you mean serve?\n",
-    ]);
+    assert.deepEqual(
+      [command.code, command.io.err()],
+      [2, "unknown command srve; did you mean serve?\n"],
+    );
     const option = await run(["--verson"]);
     assert.equal(option.io.err(), "unknown option --verson; did you mean --version?\n");
     assert.equal((await run(["help", "srve"])).code, 2);
@@ -671,10 +669,10 @@ describe("a runtime", () => {
       const { code, io } = await run([name]).finally(() =>
         Object.defineProperty(process, "platform", before)
       );
-      assert.deepEqual([code, io.err()], [
-        2,
-        `zkpeer ${name}: a server cannot run on Windows; run it in WSL\n`,
-      ]);
+      assert.deepEqual(
+        [code, io.err()],
+        [2, `zkpeer ${name}: a server cannot run on Windows; run it in WSL\n`],
+      );
     }
   });
 

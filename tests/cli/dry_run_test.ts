@@ -121,12 +121,17 @@ describe("an unknown key", () => {
     ["that is misspelt twice", "sllQuorom", { sllQuorom: "true" }, {}],
     ["in a flag", "ipAllowList", {}, { SERVER_JVMFLAGS: "-Dzookeeper.ipAllowList=10.0.0.0/8" }],
     ["in a variable", "ZKPEER_REQUIRE_TLS", {}, { ZKPEER_REQUIRE_TLS: "true" }],
-    ["of the metrics", "metricsProvider.ssl.crl", {
-      "metricsProvider.className":
-        "org.apache.zookeeper.metrics.prometheus.PrometheusMetricsProvider",
-      "metricsProvider.httpPort": "0",
-      "metricsProvider.ssl.crl": "true",
-    }, {}],
+    [
+      "of the metrics",
+      "metricsProvider.ssl.crl",
+      {
+        "metricsProvider.className":
+          "org.apache.zookeeper.metrics.prometheus.PrometheusMetricsProvider",
+        "metricsProvider.httpPort": "0",
+        "metricsProvider.ssl.crl": "true",
+      },
+      {},
+    ],
   ];
   for (const [where, name, settings, env] of ROWS) {
     it(`for security ${where} fails a rehearsal until it is accepted, but no start`, () =>
@@ -159,11 +164,10 @@ describe("an unknown key", () => {
         const env = { ...scriptEnv(), ZOO_LOG_DIR: `${dir}/logs` };
         const codeOf = async (...args) => (await runCommand([...script, ...args], { env })).code;
         const accept = ["--accept-unknown", "ssl.new"];
-        assert.deepEqual([
-          await codeOf(),
-          await codeOf(...accept),
-          await codeOf("zoo.cfg", ...accept),
-        ], [2, NO_SERVER, NO_SERVER]);
+        assert.deepEqual(
+          [await codeOf(), await codeOf(...accept), await codeOf("zoo.cfg", ...accept)],
+          [2, NO_SERVER, NO_SERVER],
+        );
       }),
   );
 

@@ -129,10 +129,10 @@ describe("other users have no rights on the files of", () => {
   it("ensemble, whose members may be Java servers", () =>
     inServer(async (_run, dir) => {
       await runOpenly(dir, "ensemble --members 2 --base-port 0 --dir out", /2.*currentEpoch$/m);
-      assert.deepEqual([modeOf(`${dir}/out/member-1`), modeOf(`${dir}/out/member-2`)], [
-        0o770,
-        0o770,
-      ]);
+      assert.deepEqual(
+        [modeOf(`${dir}/out/member-1`), modeOf(`${dir}/out/member-2`)],
+        [0o770, 0o770],
+      );
     }));
 });
 

@@ -73,10 +73,10 @@ describe("inspect recognises", () => {
     const { err } = await inspect("snapshot", "log.1");
     assert.equal(err, "log.1: this is a transaction log; use zkpeer inspect log log.1\n");
     const kindless = await inspect("log.1");
-    assert.deepEqual([kindless.code, kindless.err], [
-      2,
-      `zkpeer inspect: ${err}try zkpeer inspect --help\n`,
-    ]);
+    assert.deepEqual(
+      [kindless.code, kindless.err],
+      [2, `zkpeer inspect: ${err}try zkpeer inspect --help\n`],
+    );
     writeFileSync(join(dir, "sick.pcap"), Uint8Array.of(0xd4, 0xc3, 0xb2, 0xa1, 2, 0, 4, 0));
     assert.match((await inspect("log", "sick.pcap")).err, /packet capture; use zkpeer decode sick/);
   });

@@ -20,6 +20,7 @@ import { rehearsalOf } from "../support/servers/swaps.ts";
 import { zkpeerCommand } from "../support/servers/zkpeer.ts";
 import { inPlace } from "../support/servers/zkpeer_process.ts";
 import { WITHOUT_FLUSHES } from "../support/status.ts";
+import { withoutLateness } from "../support/status.ts";
 import { eventually, until } from "../support/until.ts";
 
 const skip = process.platform !== "linux" && "it needs /proc";
@@ -301,7 +302,7 @@ it("the command that status names brings the lost znodes back", async () => {
     }
     await place.start({ args: ["--set", `dataLogDir=${folders.logs}`] }).waitServing();
     const run = async (label) => {
-      const { code, out } = await status(place);
+      const { code, out } = await withoutLateness(() => status(place));
       assert.match(out, label);
       const [, words] = /^ +zkpeer (restore .*)$/m.exec(out);
       const ran = await runCommand(["sh", "-c", `exec "$@" ${words}`, "sh", ...zkpeerCommand()], {

@@ -88,10 +88,11 @@ it("repair refuses a folder that is in use, or whose logs are elsewhere", () =>
   }));
 
 for (
-  const [gone, zxid] of [[/log\.21/, "0x20"], [/log\./, "0x20"], [
-    /(log|snapshot)\./,
-    "0x0",
-  ]] as const
+  const [gone, zxid] of [
+    [/log\.21/, "0x20"],
+    [/log\./, "0x20"],
+    [/(log|snapshot)\./, "0x0"],
+  ] as const
 ) {
   it(`repair accepts the loss of the files ${gone.source}, which inspect reports`, () =>
     inServer(async (run, dir) => {

@@ -57,12 +57,10 @@ describe("top of three members on one host", () => {
     const { code, out } = await top("--auth", "ann:pw", "--json");
     const { members, paths, clients } = JSON.parse(out);
     assert.deepEqual(members.map(({ source }) => source), ["account", "account", "account"]);
-    assert.deepEqual([code, paths[0].path, paths[0].reads, paths[0].writes], [
-      0,
-      "/private",
-      60,
-      1,
-    ]);
+    assert.deepEqual(
+      [code, paths[0].path, paths[0].reads, paths[0].writes],
+      [0, "/private", 60, 1],
+    );
     assert.deepEqual(clients.map(({ client }) => client).sort(), ["127.0.0.1", "ann@127.0.0.1"]);
     assert.doesNotMatch(out, /diary/);
   });
@@ -236,12 +234,11 @@ describe("top of a Java member", () => {
     assert.deepEqual([members[0].trouble, members[0].dataWatches], [null, 7]);
     assert.deepEqual(
       connections.map((one) => [one.client, one.sessions, one.requestsPerSecond, one.lastOp]),
-      [["0:0:0:0:0:0:0:1", 1, 100, "SETD"], ["10.0.0.1", 3, 43, "GETD"], [
-        "10.0.0.2",
-        1,
-        0,
-        "EXIS",
-      ]],
+      [
+        ["0:0:0:0:0:0:0:1", 1, 100, "SETD"],
+        ["10.0.0.1", 3, 43, "GETD"],
+        ["10.0.0.2", 1, 0, "EXIS"],
+      ],
     );
   });
 

@@ -9,7 +9,7 @@ import { ErrorCode } from "../../lib/txn/opcodes.ts";
 import { runHere } from "../support/fakes/io.ts";
 import { Samples } from "../support/samples.ts";
 import { inPlace } from "../support/servers/zkpeer_process.ts";
-import { becomes, runStatus } from "../support/status.ts";
+import { becomes, runStatus, withoutLateness } from "../support/status.ts";
 import { eventually } from "../support/until.ts";
 
 it("settings.md shows the answer to a reload, and what --check-config prints", () =>
@@ -57,7 +57,7 @@ it("sizing.md shows what a server says while its budget fills", () =>
 
     const address = `127.0.0.1:${port}`;
     await becomes(address, "degraded memory-full");
-    const { out } = await runStatus(address);
+    const { out } = await withoutLateness(() => runStatus(address));
     page.sample("degraded:").assertShows(out, { names: { [address]: "zk1:2181" } });
     page.assertAllCompared();
   }));

@@ -28,6 +28,17 @@ export const addressesOf = ({ seats }: MixedEnsemble): string =>
 export const runStatus = (servers: string, ...more: string[]) =>
   runHere(["status", servers, ...PATIENT, ...more]);
 
+/** Repeats a status until no member runs late, as a process on a busy machine does for a while. */
+export const withoutLateness = (ask: () => ReturnType<typeof runHere>) =>
+  eventually(
+    async () => {
+      const ran = await ask();
+      return !ran.out.includes(" runs late: ") && ran;
+    },
+    "a status in which no member runs late",
+    { limitMs: 120_000, everyMs: 300 },
+  );
+
 /** Waits for exactly this verdict and these findings, as in "degraded member-lags". */
 export function becomes(servers: string, wanted: string, ...more: string[]): Promise<Status> {
   let last = "";
