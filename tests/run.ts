@@ -32,6 +32,8 @@ const LOGS = join(".cache", "test-logs");
 /** The sets, each with the time after which one of its files counts as hanging. */
 const LIMIT_MINUTES: Readonly<Record<string, number>> = { fast: 10, interop: 20, soak: 360 };
 const ALL_ROWS_MINUTES = 60;
+/** A whole folder in one process can take a quarter of an hour on a slow and busy machine. */
+const FOLDER_MINUTES = 40;
 const LOG_LINES_SHOWN = 80;
 const SLOWEST_SHOWN = 10;
 /** Maven only downloads jars here. Java's optimizing compiler would double its processor time. */
@@ -111,12 +113,13 @@ async function runSet(options: Options): Promise<FileResult[]> {
   console.log("  wall    CPU  passed");
 
   const results: FileResult[] = [];
-  const limitMs = Math.max(LIMIT_MINUTES[set], hasAllRows ? ALL_ROWS_MINUTES : 0) * 60_000;
+  const fileMinutes = Math.max(LIMIT_MINUTES[set], hasAllRows ? ALL_ROWS_MINUTES : 0);
   const batches = batchesOf(files, sourceOf);
   const jobsOf = (turn: Turn): (() => Promise<void>)[] =>
     batches.filter((batch) => batch.turn === turn).map((batch) => async () => {
       const log = join(LOGS, label, `${batch.name.replace(/^tests\/|_test\.ts$/g, "")}.log`);
       const file = entryOf(batch, `${log}.mjs`);
+      const limitMs = Math.max(fileMinutes, batch.files.length > 1 ? FOLDER_MINUTES : 0) * 60_000;
       const outcome = await runFile({ file, runtime, executable, log, limitMs });
       const result = { ...outcome, file: batch.name };
       fs.writeFileSync(`${log}.json`, JSON.stringify(result));
