@@ -65,4 +65,4 @@ export const APPLICATIONS: readonly Application[] = ${
 };
 `,
 );
-execFileSync(process.execPath, ["fmt", fileURLToPath(TABLE)]);
+execFileSync(process.execPath, ["task", "fmt", fileURLToPath(TABLE)]);

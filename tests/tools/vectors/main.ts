@@ -107,6 +107,6 @@ const file = pathOf("../../../docs/program/wire_vectors.json");
 const text = JSON.stringify({ format: 1, releases: RELEASES, vectors }, null, 2)
   .replace(/"releases": \[[^\]]*\]/g, (list) => list.replace(/\s+/g, " "));
 writeFileSync(file, text);
-execFileSync(process.execPath, ["fmt", "--quiet", file]);
+execFileSync(process.execPath, ["task", "fmt", "--quiet", file]);
 rmSync(dir, { recursive: true });
 console.log(`${vectors.length} vectors of ${RELEASES.length} releases`);
