@@ -823,9 +823,10 @@ const OWN = /\/zkpeer-conform-\w+|0x[0-9a-f]{3,}|[0-9a-f]{13,}/g;
 
 const pageOf = (
   rows: ReadonlyMap<string, Row>,
-): string => `${HEAD}${
-  FAULTS.map(([what]) => `| a server ${what} | ${rows.get(what)?.join(" | ")} |\n`).join("")
-}
+): string =>
+  `${HEAD}${
+    FAULTS.map(([what]) => `| a server ${what} | ${rows.get(what)?.join(" | ")} |\n`).join("")
+  }
 ## Client libraries
 
 | fault | case |

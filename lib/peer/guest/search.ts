@@ -265,10 +265,11 @@ export class LeaderSearch {
     ) => [...members.values()]);
     const places = [...this.#informants].flatMap(([key, { address: { host } }]) => {
       const answer = this.#heard.get(key)?.answer;
-      const port =
-        members.find(({ addresses, clientPort }) =>
-          clientPort !== null && addresses.some((at) => addressText(electionPortOf(at)) === key)
-        )?.clientPort ?? usual;
+      const port = members.find(({ addresses, clientPort }) =>
+        clientPort !== null && addresses.some((at) =>
+          addressText(electionPortOf(at)) === key
+        )
+      )?.clientPort ?? usual;
       if (answer === undefined || port === null) return [];
       return [{ at: { host, port }, agrees: isWith(answer, claim) }];
     });

@@ -81,18 +81,17 @@ export const vote =
   };
 
 /** A fault in packets of one type. Null: the packet is lost. */
-export const packet =
-  (
-    type: PacketType,
-    change: (packet: QuorumPacket) => Fate<QuorumPacket> | Partial<QuorumPacket>,
-  ) =>
-  (one: QuorumPacket): Fate<QuorumPacket> => {
-    if (one.type !== type) return [one];
-    const changed = change(one);
-    return typeof changed === "string" || Array.isArray(changed)
-      ? changed as Fate<QuorumPacket>
-      : [{ ...one, ...changed }];
-  };
+export const packet = (
+  type: PacketType,
+  change: (packet: QuorumPacket) => Fate<QuorumPacket> | Partial<QuorumPacket>,
+) =>
+(one: QuorumPacket): Fate<QuorumPacket> => {
+  if (one.type !== type) return [one];
+  const changed = change(one);
+  return typeof changed === "string" || Array.isArray(changed)
+    ? changed as Fate<QuorumPacket>
+    : [{ ...one, ...changed }];
+};
 
 export interface FaultyMember {
   readonly options: Omit<PeerRunOptions, "release">;

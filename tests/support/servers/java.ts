@@ -49,8 +49,9 @@ const prepared = new Map<string, Promise<JavaDist>>();
 export function prepare(version: string): Promise<JavaDist> {
   const preparing = prepared.get(version) ?? withCacheLock(`java-${version}`, async () => {
     const isNew = !existsSync(archiveOf(version));
-    const found =
-      await (isNew ? withCacheLock("maven", () => download(version)) : download(version));
+    const found = await (isNew
+      ? withCacheLock("maven", () => download(version))
+      : download(version));
     // An archive allows no folder before a jar.
     const [settings, ...jars] = found.classpath.split(":");
     const dist = { ...found, classpath: [...jars, settings].join(":") };

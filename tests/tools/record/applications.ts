@@ -61,8 +61,8 @@ writeFileSync(
 import type { Application } from "./application.ts";
 
 export const APPLICATIONS: readonly Application[] = ${
-  JSON.stringify(tableOf(PROGRAMS.map(({ name }) => name)))
-};
+    JSON.stringify(tableOf(PROGRAMS.map(({ name }) => name)))
+  };
 `,
 );
 execFileSync(process.execPath, ["task", "fmt", fileURLToPath(TABLE)]);
