@@ -4,7 +4,7 @@
 import { equals } from "@std/bytes";
 import { maxOf, type SessionId, type Zxid } from "../base/ids.ts";
 import type { Stat } from "../records/data.ts";
-import { parentOf } from "../tree/paths.ts";
+import { isSequential, parentOf } from "../tree/paths.ts";
 import type { Tree } from "../tree/tree.ts";
 import type { Txn } from "../txn/txn.ts";
 import { type Change, partsOf } from "./subtree_changes.ts";
@@ -16,6 +16,8 @@ export class Aftermath {
   end: Zxid;
   /** By the accident; also what the server has removed, as a container or at the end of a TTL. */
   readonly deleted = new Set<string>();
+  /** Only by the accident. */
+  readonly #taken = new Set<string>();
   readonly #tree: Tree;
   /** The accident's last write of each znode. */
   readonly #written = new Map<string, Zxid>();
@@ -47,7 +49,10 @@ export class Aftermath {
     if (change === null) return;
     for (const { path } of change.expired) this.deleted.add(path);
     if (change.expired.length > 0 || session !== (this.#session ??= session)) return;
-    for (const { path } of change.deleted) this.deleted.add(path);
+    for (const { path } of change.deleted) {
+      this.deleted.add(path);
+      this.#taken.add(path);
+    }
     for (const { path } of change.set) this.#written.set(path, zxid);
   }
 
@@ -55,6 +60,15 @@ export class Aftermath {
   explains(path: string, live: Pick<Stat, "czxid" | "mzxid" | "version">): boolean {
     return live.mzxid <= (this.#written.get(path) ?? -1n) ||
       (this.deleted.has(path) && (live.version === 0 || this.#defaults.get(path) === live.czxid));
+  }
+
+  /** Whether the accident has deleted this item of a queue but not the queue, as a consumer does. */
+  mayBeConsumed(path: string): boolean {
+    const parent = parentOf(path) || "/";
+    if (!isSequential(path) || !this.#taken.has(path) || this.#taken.has(parent)) return false;
+    // A number that the queue has not given out is a part of the name, such as a time.
+    const queue = this.#tree.get(parent);
+    return queue !== undefined && Number(path.slice(-10)) < this.#tree.createdChildren(queue);
   }
 
   /** The children that the znode at this path has lost by {@link end}. */

@@ -1382,6 +1382,13 @@ export const GUARD_MUTANTS = rows<string>(
     "undo/accidents",
   ],
   [
+    "an undo brings back the items that the session of the accident has consumed",
+    "cli/data/accident.ts",
+    "if (items.length > 0) {",
+    "if (false) {",
+    "undo/taken_items",
+  ],
+  [
     "a new child hides the deletions of a gap",
     "backup/place_of_state.ts",
     'if (kind !== "seam" || !last || !next) return true;',

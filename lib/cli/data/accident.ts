@@ -230,6 +230,14 @@ function workOfOthers(aftermath: Aftermath, { plan, live }: Intent): string | nu
       `${znodesText(unexplained.length)}, such as ${unexplained[0].path}; ` +
       "a restore may undo the work of a consumer or an application";
   }
+  // The user who names one item in --path wants that item.
+  const items = missing.filter(({ path, parent }) =>
+    !parent?.isAbove && aftermath.mayBeConsumed(path)
+  );
+  if (items.length > 0) {
+    return `the session after this state deleted ${countText(items.length, "item")}, such as ` +
+      `${items[0].path}, and left the queue, as a consumer does; a restore may deliver them twice`;
+  }
   const again = missing.find((saved) => mayHaveReturned(saved, live, aftermath));
   if (again === undefined) return null;
   return `an earlier restore may have brought ${again.path} back for a consumer: a znode above ` +

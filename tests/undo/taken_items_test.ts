@@ -1,0 +1,83 @@
+// A session that deletes items of a queue, and leaves the queue, does just what a consumer does. So
+// an undo must not end with 0 if it would bring such items back, even if no other session deleted.
+
+import assert from "node:assert/strict";
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { it } from "node:test";
+import { connect, startServer } from "../../mod.ts";
+import { fakeIo, runHere } from "../support/fakes/io.ts";
+import { Seeded } from "../support/generate.ts";
+
+const SETTINGS = ["preAllocSize=64", "forceSync=no"];
+const ITEM = "/app/a/item-0000000000";
+
+/** /app has the queues a and b, whose second item has a child, and a znode named after a time. */
+async function withQueues(work) {
+  const dir = mkdtempSync(join(tmpdir(), "zkpeer-taken-items-"));
+  try {
+    await using server = await startServer({ dataDir: join(dir, "live"), settings: SETTINGS });
+    await using zk = connect(server.connectString);
+    await using other = connect(server.connectString);
+    const items = [];
+    for (const queue of "aaabbb") {
+      items.push(
+        await zk.create(`/app/${queue}/item-`, "job", { sequential: true, parents: true }),
+      );
+    }
+    for (const path of [`${items[1]}/part`, `${items[4]}/part`, "/app/days/1800000000/sum"]) {
+      await zk.create(path, "", { parents: true });
+    }
+    const { zxid } = await zk.sync();
+    const restore = async (more = "", state = `--to ${zxid}`, path = "/app") => {
+      const line = `restore live ${state} --path ${path} --into ${server.connectString} ${more}`;
+      const { code, out, err } = await runHere(line.trim().split(" "), fakeIo({ HOME: dir }, dir));
+      return `${code} ${out}${err}`;
+    };
+    const present = async () => {
+      const stats = await Promise.all(items.map((path) => zk.exists(path)));
+      return items.filter((_, at) => stats[at] !== null);
+    };
+    await work({ zk, other, items, zxid, restore, present });
+  } finally {
+    rmSync(dir, { recursive: true });
+  }
+}
+
+for (let seed = 1; seed <= 24; seed++) {
+  it(`an undo asks if it would bring items back into a queue that stayed, seed ${seed}`, () =>
+    withQueues(async ({ zk, items, restore, present }) => {
+      const random = new Seeded(seed);
+      const taken = items.filter(() => random.below(4) === 0);
+      const accident = random.pick(["/app", "/app/a", "/app/b", "/app/days/1800000000"]);
+      for (const path of [...taken, accident]) await zk.deleteTree(path);
+      const isConsumed = taken.some((path) => !path.startsWith(`${accident}/`));
+      const before = await present();
+
+      assert.match(await restore("--dry-run"), isConsumed ? /^4 / : /^0 /);
+      if (isConsumed) {
+        assert.match(await restore(), /^4 .*no znode was changed.*--confirm.* as a consumer does/s);
+        assert.deepEqual(await present(), before);
+      }
+      assert.match(await restore(isConsumed ? "--confirm" : ""), /^0 .*\nrestored: \/app/s);
+      assert.deepEqual(await present(), items);
+    }));
+}
+
+it("after a finished undo, the state before a consumer needs --confirm too", () =>
+  withQueues(async ({ zk, other, items, restore, present }) => {
+    await zk.deleteTree("/app");
+    assert.match(await restore(), /^0 /);
+    await other.delete(ITEM);
+    const [, named] = /^4 .*(--before \w+) has/s.exec(await restore());
+    assert.match(await restore("", named), /^4 .*no znode was changed.* as a consumer does/s);
+    assert.deepEqual(await present(), items.slice(1));
+  }));
+
+it("an item that --path names comes back at the first try", () =>
+  withQueues(async ({ zk, items, zxid, restore, present }) => {
+    await zk.delete(ITEM);
+    assert.match(await restore("", `--to ${zxid}`, ITEM), /^0 /);
+    assert.deepEqual(await present(), items);
+  }));
