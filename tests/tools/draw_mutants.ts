@@ -39,6 +39,10 @@ export const AREAS: readonly (readonly [sources: string[], tests: string[]])[] =
     ["runs", "falls", "deletions", "place_of_state"].map((name) => `backup/${name}.ts`),
     ["backup/falls", "backup/runs", "backup/deletions", "backup/place_of_state", "undo/deletions"],
   ],
+  [
+    ["backup/aftermath.ts", "cli/data/accident.ts"],
+    ["undo/taken_items", "undo/one_event", "undo/deletions", "undo/accidents"],
+  ],
   [["undo/origin.ts"], ["undo/target"]],
   [["server/leases.ts"], ["server/lease_rules", "server/leases_test", "peer/client_lease"]],
   [["server/moves.ts"], ["server/keeping", "peer/moves"]],

@@ -9,8 +9,14 @@ import { it } from "node:test";
 import { connect, startServer } from "../../mod.ts";
 import { fakeIo, runHere } from "../support/fakes/io.ts";
 import { Seeded } from "../support/generate.ts";
+import { eventually } from "../support/until.ts";
 
-const SETTINGS = ["preAllocSize=64", "forceSync=no"];
+const SETTINGS = [
+  "preAllocSize=64",
+  "forceSync=no",
+  "extendedTypesEnabled=true",
+  "znode.container.checkIntervalMs=50",
+];
 const ITEM = "/app/a/item-0000000000";
 
 /** /app has the queues a and b, whose second item has a child, and a znode named after a time. */
@@ -80,4 +86,29 @@ it("an item that --path names comes back at the first try", () =>
     await zk.delete(ITEM);
     assert.match(await restore("", `--to ${zxid}`, ITEM), /^0 /);
     assert.deepEqual(await present(), items);
+  }));
+
+it("a deleteall of a znode that is named after a time ends with 0", () =>
+  withQueues(async ({ zk, restore }) => {
+    await zk.deleteTree("/app/days/1800000000");
+    assert.match(await restore(), /^0 /);
+  }));
+
+it("the items of a container need --confirm if the server has removed it, and no client", () =>
+  withQueues(async ({ zk, restore }) => {
+    await zk.create("/app/c", "", { container: true });
+    const item = await zk.create("/app/c/item-", "job", { sequential: true });
+    const { zxid } = await zk.sync();
+    await zk.delete(item);
+    await eventually(async () => await zk.exists("/app/c") === null, "the container is gone");
+    assert.match(await restore("", `--to ${zxid}`), /^4 .* as a consumer does/s);
+  }));
+
+it("an item whose TTL has ended does not count as consumed", () =>
+  withQueues(async ({ zk, restore }) => {
+    const item = await zk.create("/app/a/item-", "job", { sequential: true, ttlMs: 1 });
+    await eventually(async () => await zk.exists(item) === null, "the item is gone");
+    const { pzxid } = await zk.exists("/app/a");
+    await zk.deleteTree("/app/b");
+    assert.match(await restore("--dry-run", `--before ${pzxid}`), /^0 .*item-0000000003/s);
   }));
