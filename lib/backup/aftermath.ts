@@ -3,6 +3,7 @@
 
 import { equals } from "@std/bytes";
 import { maxOf, type SessionId, type Zxid } from "../base/ids.ts";
+import type { Millis } from "../ports.ts";
 import type { Stat } from "../records/data.ts";
 import { isSequential, parentOf } from "../tree/paths.ts";
 import type { Tree } from "../tree/tree.ts";
@@ -10,14 +11,18 @@ import type { Txn } from "../txn/txn.ts";
 import { type Change, partsOf } from "./subtree_changes.ts";
 
 const NO_DATA = new Uint8Array();
+/** A recursive delete does not pause for longer. If a slow server makes it, the undo only asks. */
+const BURST_PAUSE_MS: Millis = 5000;
 
 export class Aftermath {
   /** The last transaction that was read: at the end of the files, or a day after the state. */
   end: Zxid;
   /** By the accident; also what the server has removed, as a container or at the end of a TTL. */
   readonly deleted = new Set<string>();
-  /** Only by the accident. */
-  readonly #taken = new Set<string>();
+  /** Created again with their saved data, as a restore does. */
+  readonly returned = new Set<string>();
+  /** What the accident has deleted, each with the number of its burst. A pause ends a burst. */
+  readonly #taken = new Map<string, number>();
   readonly #tree: Tree;
   /** The accident's last write of each znode. */
   readonly #written = new Map<string, Zxid>();
@@ -26,6 +31,8 @@ export class Aftermath {
   /** How many children each znode of the state has lost in its life, if that has changed. */
   readonly #losses = new Map<string, number>();
   #session: SessionId | null = null;
+  #burst = 0;
+  #deletedAt: Millis = -Infinity;
 
   constructor(state: Tree) {
     this.#tree = state;
@@ -44,15 +51,13 @@ export class Aftermath {
       const saved = this.#tree.get(path);
       if (saved === undefined) continue;
       const isSaved = equals(body.record.data ?? NO_DATA, this.#tree.dataOf(saved) ?? NO_DATA);
-      if (!isSaved) this.#defaults.set(path, zxid);
+      if (isSaved) this.returned.add(path);
+      else this.#defaults.set(path, zxid);
     }
     if (change === null) return;
     for (const { path } of change.expired) this.deleted.add(path);
     if (change.expired.length > 0 || session !== (this.#session ??= session)) return;
-    for (const { path } of change.deleted) {
-      this.deleted.add(path);
-      this.#taken.add(path);
-    }
+    for (const { path } of change.deleted) this.#take(path, Number(txn.header.time));
     for (const { path } of change.set) this.#written.set(path, zxid);
   }
 
@@ -62,10 +67,13 @@ export class Aftermath {
       (this.deleted.has(path) && (live.version === 0 || this.#defaults.get(path) === live.czxid));
   }
 
-  /** Whether the accident has deleted this item of a queue but not the queue, as a consumer does. */
+  /** Whether the accident has deleted this item of a queue, and not the queue in the same burst. */
   mayBeConsumed(path: string): boolean {
     const parent = parentOf(path) || "/";
-    if (!isSequential(path) || !this.#taken.has(path) || this.#taken.has(parent)) return false;
+    const burst = this.#taken.get(path);
+    if (!isSequential(path) || burst === undefined || burst === this.#taken.get(parent)) {
+      return false;
+    }
     // A number that the queue has not given out is a part of the name, such as a time.
     const queue = this.#tree.get(parent);
     return queue !== undefined && Number(path.slice(-10)) < this.#tree.createdChildren(queue);
@@ -76,6 +84,13 @@ export class Aftermath {
     const [tree, node] = [this.#tree, this.#tree.get(path)];
     return this.#losses.get(path) ??
       (node === undefined ? 0 : tree.createdChildren(node) - tree.childCount(node));
+  }
+
+  #take(path: string, now: Millis): void {
+    if (now - this.#deletedAt > BURST_PAUSE_MS) this.#burst += 1;
+    this.#deletedAt = now;
+    this.#taken.set(path, this.#burst);
+    this.deleted.add(path);
   }
 
   #lose(path: string): void {

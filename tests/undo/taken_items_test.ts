@@ -1,4 +1,4 @@
-// A session that deletes items of a queue, and leaves the queue, does just what a consumer does. So
+// A session that deletes items, and leaves their queue or pauses, does just what a consumer does. So
 // an undo must not end with 0 if it would bring such items back, even if no other session deleted.
 
 import assert from "node:assert/strict";
@@ -6,7 +6,11 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { it } from "node:test";
+import { Aftermath } from "../../lib/backup/aftermath.ts";
+import { SubtreeChanges } from "../../lib/backup/subtree_changes.ts";
 import { connect, startServer } from "../../mod.ts";
+import { treeAfter } from "../support/data/store_open.ts";
+import { createPart, deletePart, txnOf } from "../support/data/tree_txns.ts";
 import { fakeIo, runHere } from "../support/fakes/io.ts";
 import { Seeded } from "../support/generate.ts";
 import { eventually } from "../support/until.ts";
@@ -76,7 +80,9 @@ it("after a finished undo, the state before a consumer needs --confirm too", () 
     await zk.deleteTree("/app");
     assert.match(await restore(), /^0 /);
     await other.delete(ITEM);
-    const [, named] = /^4 .*(--before \w+) has/s.exec(await restore());
+    const again = await restore();
+    assert.match(again, /^4 .*1 znode, such as \S+0000, came back .* nothing is left to do\n/s);
+    const [, named] = /(--before \w+) has/.exec(again);
     assert.match(await restore("", named), /^4 .*no znode was changed.* as a consumer does/s);
     assert.deepEqual(await present(), items.slice(1));
   }));
@@ -112,3 +118,33 @@ it("an item whose TTL has ended does not count as consumed", () =>
     await zk.deleteTree("/app/b");
     assert.match(await restore("--dry-run", `--before ${pzxid}`), /^0 .*item-0000000003/s);
   }));
+
+// One session deletes three items and then their queue. The pauses lie between these four deletions.
+const PAUSES = [
+  [[1, 1, 1], 0],
+  [[5000, 5000, 5000], 0],
+  [[5001, 1, 1], 1],
+  [[40_000, 40_000, 1], 2],
+  [[1, 1, 5001], 3],
+];
+for (const [pausesMs, consumed] of PAUSES) {
+  it(`pauses of ${pausesMs.join(", ")} ms leave a doubt about the first ${consumed} items`, () => {
+    const items = [0, 1, 2].map((number) => `/q/item-000000000${number}`);
+    let [zxid, time] = [0n, 1_800_000_000_000n];
+    const next = (part, pauseMs = 0) =>
+      txnOf(part, { zxid: ++zxid, time: time += BigInt(pauseMs), session: 1n });
+    const state = treeAfter([
+      next(createPart("/q", { cversion: 1 })),
+      ...items.map((path, at) => next(createPart(path, { cversion: at + 1 }))),
+    ]);
+    const [aftermath, changes] = [new Aftermath(state), new SubtreeChanges("/q")];
+    for (const [at, path] of [...items, "/q"].entries()) {
+      const txn = next(deletePart(path), pausesMs[at - 1]);
+      aftermath.add(txn, changes.of(txn));
+    }
+    assert.deepEqual(
+      items.filter((path) => aftermath.mayBeConsumed(path)),
+      items.slice(0, consumed),
+    );
+  });
+}

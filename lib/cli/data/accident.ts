@@ -207,11 +207,20 @@ export async function doubtAbout(
     isAfterGap && "this state may lack znodes that were deleted where these files have no log; " +
       "an earlier history or a member's files may have an earlier state",
     early,
+    early && intent && finishedUndo(aftermath, intent),
   ].filter((reason) => typeof reason === "string");
   if (reasons.length === 0) return null;
   const sum = [`this state has ${znodesText(sizeOf(tree, path))}`, ...choices].join(", ") +
     "; if this is the right state, add --confirm";
   return { reasons, sum, mayBeEarly: early !== null };
+}
+
+/** Both states may look right then, so the user must hear that doing nothing is a choice. */
+function finishedUndo({ returned }: Aftermath, { plan }: Intent): string | null {
+  const gone = plan.creates.filter(({ path }) => returned.has(path));
+  if (gone.length === 0) return null;
+  return `${znodesText(gone.length)}, such as ${gone[0].path}, came back after this state and ` +
+    "went again; if an earlier restore has finished and consumers took them, nothing is left to do";
 }
 
 /** Why the plan may take back more than the accident, or null. */
@@ -235,8 +244,9 @@ function workOfOthers(aftermath: Aftermath, { plan, live }: Intent): string | nu
     !parent?.isAbove && aftermath.mayBeConsumed(path)
   );
   if (items.length > 0) {
-    return `the session after this state deleted ${countText(items.length, "item")}, such as ` +
-      `${items[0].path}, and left the queue, as a consumer does; a restore may deliver them twice`;
+    return `the session after this state deleted ${countText(items.length, "item")} without ` +
+      `the queue, as a consumer does, such as ${items[0].path}; consumers may get such items ` +
+      "twice, unless you choose a later state or a smaller --path";
   }
   const again = missing.find((saved) => mayHaveReturned(saved, live, aftermath));
   if (again === undefined) return null;
