@@ -1389,6 +1389,13 @@ export const GUARD_MUTANTS = rows<string>(
     "undo/taken_items",
   ],
   [
+    "an undo adds items to a queue of another ensemble",
+    "cli/data/restore_into.ts",
+    "isPlanned ? [] : itemsInReach(plan, live)",
+    "[]",
+    "undo/target",
+  ],
+  [
     "a new child hides the deletions of a gap",
     "backup/place_of_state.ts",
     'if (kind !== "seam" || !last || !next) return true;',

@@ -36,8 +36,12 @@ function story(title: string, kept: number, work): void {
         const ends = [lines.find((line) => line.startsWith("plan for")), lines.at(-1)];
         return { code, out, err, ends };
       };
+      const restoreLive = (zxid: bigint, path: string, into: string, ...more: string[]) => {
+        const args = ["restore", "live", "--to", `${zxid}`, "--path", path, "--into", into];
+        return runHere([...args, ...more], fakeIo({ HOME: dir }, dir));
+      };
       const [own, foreign] = [server.connectString, second.connectString];
-      await work({ zk, other, own, foreign, restore, before });
+      await work({ zk, other, own, foreign, restore, restoreLive, before });
     } finally {
       rmSync(dir, { recursive: true });
     }
@@ -142,6 +146,27 @@ story(
     assert.equal(await t.other.getText(PATHS[1]), "v");
   },
 );
+
+story("a queue of another ensemble gets saved items only if that is confirmed", 4, async (t) => {
+  const queue = PATHS[3];
+  const item = await t.zk.create(`${queue}/item-`, "job", { sequential: true });
+  const { zxid } = await t.zk.sync();
+  const restore = (path, ...more) => t.restoreLive(zxid, path, t.foreign, ...more);
+  await t.other.create(queue, "v", { parents: true });
+  for (const path of [PATHS[0], queue, item]) {
+    for (const dry of [["--dry-run"], []]) {
+      const { code, err } = await restore(path, ...dry);
+      assert.equal(code, 2);
+      assert.match(err, /would add 1 item to a queue .* --other-ensemble\nno znode was changed/);
+    }
+  }
+  assert.deepEqual(await t.other.children(queue), []);
+  assert.equal((await restore(queue, "--other-ensemble")).code, 0);
+  assert.equal(await t.other.getText(item), "job");
+
+  await t.other.deleteTree(queue);
+  assert.equal((await restore(queue)).code, 0, "a new queue has no consumers yet");
+});
 
 story(
   "a list of servers from two ensembles is refused, and one with a dead server is not",

@@ -11,13 +11,14 @@ import { isZkError } from "../../client/errors.ts";
 import { PathRoot, splitRoot } from "../../client/root.ts";
 import { openSession, pause } from "../../remote/remote.ts";
 import type { Target } from "../../remote/target.ts";
-import { znodesText } from "../../text/amounts.ts";
+import { countText, znodesText } from "../../text/amounts.ts";
 import { readable, shellWord } from "../../text/safe.ts";
+import { isSequential } from "../../tree/paths.ts";
 import type { LiveTree } from "../../undo/live.ts";
 import { compareTarget, type Origin, type Place, type SavedState } from "../../undo/origin.ts";
 import { type Difference, verdictOf, type Why } from "../../undo/outcome.ts";
 import type { Plan } from "../../undo/plan.ts";
-import { isReserved, subtreeOf } from "../../undo/saved.ts";
+import { isReserved, type Saved, subtreeOf } from "../../undo/saved.ts";
 import { type Outcome, undo } from "../../undo/undo.ts";
 import { differenceLines, leftOut, planLines } from "../../undo/words.ts";
 import type { CliIo } from "../frame/io.ts";
@@ -43,8 +44,8 @@ export const INTO_OPTIONS = {
   overwrite: { needs: "into", help: "also replace the data and access lists of existing znodes" },
   confirm: { needs: "into", help: "this is the right state, although the logs allow another" },
   "other-ensemble": {
-    needs: "overwrite",
-    help: "overwrite also in another ensemble than the saved one",
+    needs: "into",
+    help: "overwrite, and add items to queues, also in another ensemble than the saved one",
   },
   "skip-counters": { needs: "into", help: "do not raise sequence counters to their saved values" },
   "repeat-chroot": {
@@ -114,9 +115,11 @@ export async function restoreInto(
     io.stdout.write([title, ...lines].map((line) => `${readable(line)}\n`).join("  "));
   let isPlanned = false;
   let elsewhere: string[] = [];
-  let mayOverwrite = true;
+  let isForeign = false;
   const planned = async (plan: Plan, live: LiveTree): Promise<void> => {
-    if (!mayOverwrite && plan.existing.overwritten.length > 0) throw foreignData(name, plan);
+    if (isForeign) {
+      refuseForeign(name, plan.existing.overwritten, isPlanned ? [] : itemsInReach(plan, live));
+    }
     if (!isPlanned) io.stdout.write(`from: ${stateText(state)}`);
     const title = isPlanned
       ? "plan for the rest:"
@@ -172,7 +175,7 @@ export async function restoreInto(
     const { origin, repeatsRoot, members } = await compareMembers(destination, saved, io);
     if (repeatsRoot && !options["repeat-chroot"]) throw repeatedRoot(state, destination, options);
     elsewhere = elsewhereText(origin, path, real(path));
-    mayOverwrite = origin !== "other" || options["other-ensemble"];
+    isForeign = origin === "other" && !options["other-ensemble"];
     // A copy in another place is of no concern to the owners of the saved ephemerals.
     const owners = elsewhere.length > 0 ? new Map() : ephemerals;
     const owned = await fromLogs(io, (disk) => stillOwned(disk, state, owners)) ?? [];
@@ -254,12 +257,24 @@ function elsewhereText(origin: Origin, saved: string, real: string): string[] {
   ];
 }
 
-function foreignData(name: string, { existing: { overwritten } }: Plan): Fault {
-  const claim = `--overwrite would replace ${znodesText(overwritten.length)} in ${name}, such as ` +
-    `${
-      overwritten[0].path
-    }, but that is another ensemble than the saved one, or it has lost its data`;
-  return new Fault("CONFIG", claim, { hint: "check --into; if it is right, add --other-ensemble" });
+/** The items that consumers could take at once: their queue exists, and no restore has locked it. */
+function itemsInReach({ creates, existing }: Plan, live: LiveTree): Saved[] {
+  const locked = new Set(existing.unfinished);
+  return creates.filter(({ path, parent }) =>
+    isSequential(path) && parent !== null && live.has(parent) && !locked.has(parent)
+  );
+}
+
+/** A copy in a wrong ensemble can be deleted again. These two kinds of writes cannot be undone. */
+function refuseForeign(name: string, overwritten: readonly Saved[], items: readonly Saved[]): void {
+  const [first] = overwritten.length > 0 ? overwritten : items;
+  if (first === undefined) return;
+  const harm = overwritten.length > 0
+    ? `--overwrite would replace ${znodesText(overwritten.length)}`
+    : `this would add ${countText(items.length, "item")} to a queue`;
+  const claim = `${harm} in ${name}, such as ${first.path}, but that is another ensemble than ` +
+    "the saved one, or it has lost its data";
+  throw new Fault("CONFIG", claim, { hint: "check --into; if it is right, add --other-ensemble" });
 }
 
 /** The command has no logins, because they would print passwords. */
