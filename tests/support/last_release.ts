@@ -5,7 +5,7 @@ import { symlinkSync } from "node:fs";
 import { join } from "node:path";
 import { ownPath } from "../../lib/launch/paths.ts";
 
-export const LAST_RELEASE = { version: "1.3.0", commit: "cd0b10ec" };
+export const LAST_RELEASE = { version: "1.4.0", commit: "515067ae" };
 
 /** Writes its files from the history of this clone into an empty folder. */
 export function unpackLastRelease(folder: string): void {
