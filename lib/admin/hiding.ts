@@ -6,11 +6,20 @@ import { isAnyHost, isLoopback, javaHost } from "../base/address.ts";
 import type { ACL } from "../records/data.ts";
 import { worldPerms } from "../tree/acl_store.ts";
 
-/** What the access lists say of the znodes that an answer would show. */
+/**
+ * What a command gives its caller. `paths`: paths and counts. `past paths`: also those of znodes
+ * that are gone. `all`: data and ACLs, or it changes something.
+ */
+export type Reach = "paths" | "past paths" | "all";
+
+/** What the ACLs say of the znodes that an answer would show. */
 export interface Protection {
+  /** The world lacks some permission on a znode. */
   readonly hasProtectedZnodes: boolean;
+  /** The world lacks READ on a znode. */
+  readonly hasUnreadableZnodes: boolean;
   /** The statistics of usage may have the path of one that is gone. */
-  readonly remembersProtectedZnodes?: boolean;
+  readonly remembersUnreadableZnodes?: boolean;
 }
 
 export interface ClientPort {
@@ -28,15 +37,19 @@ export interface Caller {
   readonly hasCertificate: boolean;
 }
 
-/** Why even a caller at a client port may not have everything; null if it may. */
+/** Why even a caller at a client port may not have what such a command gives; null if it may. */
 export function whyHidden(
   tree: Protection,
   { skipACL, enforcedSchemes }: AuthOptions,
-  showsPast = false,
+  reach: Reach = "all",
 ): string | null {
-  if (tree.hasProtectedZnodes && !skipACL) return "some znodes are protected";
-  if (showsPast && tree.remembersProtectedZnodes && !skipACL) {
-    return "some znodes were protected until a moment ago";
+  if (!skipACL) {
+    if (reach === "all" ? tree.hasProtectedZnodes : tree.hasUnreadableZnodes) {
+      return "some znodes are protected";
+    }
+    if (reach === "past paths" && tree.remembersUnreadableZnodes) {
+      return "some znodes were protected until a moment ago";
+    }
   }
   // Also for the scheme digest: every made-up password is accepted, so it proves nothing.
   return enforcedSchemes === null ? null : "clients must log in";
@@ -44,7 +57,8 @@ export function whyHidden(
 
 /** For an answer that shows only the names of the children of a znode with this access list. */
 export const namesBelow = (acl: readonly ACL[]): Protection => ({
-  hasProtectedZnodes: (worldPerms(acl) & Perm.READ) === 0,
+  hasProtectedZnodes: worldPerms(acl) !== Perm.ALL,
+  hasUnreadableZnodes: (worldPerms(acl) & Perm.READ) === 0,
 });
 
 /** Why no client port would admit this caller; null if one would. */

@@ -1,21 +1,29 @@
-// Who may use the guarded commands of the AdminServer. An administrator always may: the super user,
-// or an id that `/` names with all permissions. Others may if hiding.ts finds nothing to hide from
-// them. A caller logs in by the header `Authorization: SCHEME CREDENTIAL` (operations.md 3.3).
+// Who may use the guarded commands of the AdminServer. An administrator always may. That is a super
+// user of the configuration, and never an id in an ACL, which clients can change. Others may if
+// hiding.ts finds nothing to hide from them. A caller logs in by the header
+// `Authorization: SCHEME CREDENTIAL` (operations.md 3.3).
 //
-// Reads that header as Java's Commands does. Java also takes `world:anyone` for an administrator.
+// Reads that header as Java's Commands does. Java admits whoever has all permissions on `/`.
 
-import { authenticate, type AuthOptions, ipIdOf, Perm, permits, x509Ids } from "../auth/mod.ts";
+import { type NameRule, passwordLogin } from "../auth/mechanism.ts";
+import { authenticate, type AuthOptions, ipIdOf, saslIds, x509Ids } from "../auth/mod.ts";
 import { isLoopback, parseAddress } from "../base/address.ts";
 import type { ACL, Id } from "../records/data.ts";
-import { type ClientPort, namesBelow, type Protection, whyHidden, whyShutOut } from "./hiding.ts";
+import {
+  type ClientPort,
+  namesBelow,
+  type Protection,
+  type Reach,
+  whyHidden,
+  whyShutOut,
+} from "./hiding.ts";
 
 export interface Guard {
   /** Even if nothing is hidden, the header must be there. So a link on a web page has no effect. */
   readonly needsLogin: boolean;
   /** A caller on the server's machine needs no rights. */
   readonly admitsLoopback: boolean;
-  /** The page also has the paths of znodes that are gone. */
-  readonly showsPast?: boolean;
+  readonly reach: Reach;
 }
 
 export interface Sender {
@@ -28,7 +36,9 @@ export interface Sender {
 
 export interface AccessOptions {
   readonly auth: AuthOptions;
-  readonly useForwardedFor: boolean;
+  /** The passwords of the JAAS file's users, and the rule for their names. */
+  readonly saslUsers: ReadonlyMap<string, string> | null;
+  readonly saslNames: NameRule | null;
   /** The hosts that the configuration gives this server. Such a name may mean loopback here. */
   readonly ownHosts: readonly string[];
 }
@@ -45,7 +55,6 @@ export interface Refusal {
 }
 
 const PROXY_HEADER = /^(forwarded|via|x-forwarded-.*|x-real-ip)$/;
-const NOBODY: ACL = { perms: 0, id: { scheme: "world", id: "anyone" } };
 
 /** Null: allowed. */
 export function refusalOf(
@@ -59,19 +68,17 @@ export function refusalOf(
   if (fromElsewhere !== null) return fromElsewhere;
   const isLocal = isOnThisMachine(sender, options.ownHosts);
   if (isLocal && guard.admitsLoopback) return null;
+  const ids = idsOf(sender, options);
+  if (ids.some(({ scheme }) => scheme === "super")) return null;
   if (lists === null) {
     return { status: 503, error: "this server has no data yet by which to check the caller" };
   }
-  const ids = idsOf(sender, isLocal, options);
-  if (isAdministrator(ids, lists.rootAcl, options.auth)) return null;
 
   const hasCertificate = ids.some(({ scheme }) => scheme === "x509");
-  const why = whyHidden(lists, options.auth, guard.showsPast) ??
+  const why = whyHidden(lists, options.auth, guard.reach) ??
     whyShutOut(clientPorts, { isLocal, calledHost, hasCertificate });
   if (why !== null) {
-    const error = `${why}, so only an administrator may do this; ${
-      adviceFor(guard, lists.rootAcl, options.auth)
-    }`;
+    const error = `${why}, so only an administrator may do this; ${adviceFor(guard, options.auth)}`;
     return { status: ids.length === 0 ? 401 : 403, error };
   }
   if (ids.length > 0 || !guard.needsLogin) return null;
@@ -85,34 +92,19 @@ export function refusalOf(
 /** Whether metrics may name the znodes directly below `/` to this caller. */
 export function mayListRoot(sender: Sender, view: AccessView, options: AccessOptions): boolean {
   const lists = view.lists && { ...view.lists, ...namesBelow(view.lists.rootAcl) };
-  const guard = { needsLogin: false, admitsLoopback: false };
+  const guard: Guard = { needsLogin: false, admitsLoopback: false, reach: "paths" };
   return refusalOf(guard, sender, { ...view, lists }, options) === null;
 }
 
-function isAdministrator(ids: readonly Id[], rootAcl: readonly ACL[], auth: AuthOptions): boolean {
-  // An empty list would be open to everybody.
-  const named = [NOBODY, ...rootAcl.filter(({ id }) => id.scheme !== "world")];
-  for (let bit = 1; bit <= Perm.ALL; bit <<= 1) {
-    if (!permits(named, bit, ids, { ...auth, skipACL: false })) return false;
-  }
-  return true;
-}
-
-/**
- * Keeps what the world may do below `/`, but takes its right to name administrators. `auth::cdrwa`
- * would be shorter, but it also names the certificate of the connection, which clients may share.
- */
-const nameOne = ({ digestAlg }: AuthOptions): string =>
-  "zkpeer shell -s HOST:PORT setAcl / digest:admin:$(printf %s admin:PASSWORD | " +
-  `openssl dgst -${digestAlg.toLowerCase()} -binary | openssl base64 -A):cdrwa,world:anyone:cdrw`;
-
-/** The shortest way in. It tells nothing of `/` but whether it still has its first access list. */
-function adviceFor({ admitsLoopback }: Guard, rootAcl: readonly ACL[], auth: AuthOptions): string {
-  const isUntouched = rootAcl.every(({ perms, id }) => id.scheme === "world" && perms === Perm.ALL);
-  const login = isUntouched
-    ? `name one with "${nameOne(auth)}" and your options for TLS or SASL, and log in as that user`
-    : "log in as an id that / names with all permissions, or as the super user, but not by SASL";
-  return admitsLoopback ? `call localhost on the server's machine, or ${login}` : login;
+/** The ways in. The text does not tell whether the server has a super user. */
+function adviceFor({ admitsLoopback }: Guard, { digestEnabled, digestAlg }: AuthOptions): string {
+  const local = admitsLoopback ? "call localhost on the server's machine, or " : "";
+  const setting = digestEnabled
+    ? "DigestAuthenticationProvider.superDigest=super:$(printf %s super:PASSWORD | " +
+      `openssl dgst -${digestAlg.toLowerCase()} -binary | openssl base64 -A)`
+    : "superUser=NAME_IN_THE_JAAS_FILE";
+  return `${local}log in as the super user. To name one, an operator adds the output of ` +
+    `"echo ${setting}" to each server's zoo.cfg, and sends the command reload to localhost there`;
 }
 
 /**
@@ -129,24 +121,29 @@ function isOnThisMachine({ remote, headers }: Sender, ownHosts: readonly string[
 }
 
 /** Empty without a valid login. Its address or certificate counts only if it uses that scheme. */
-function idsOf(sender: Sender, isLocal: boolean, options: AccessOptions): readonly Id[] {
-  const { headers, remote, certificateName } = sender;
+function idsOf({ headers, remote, certificateName }: Sender, options: AccessOptions): Id[] {
   const words = (headers.get("authorization") ?? "").split(" ");
   while (words.length > 1 && words.at(-1) === "") words.pop(); // as Java's split does
   const [scheme, credential] = words;
   if (words.length > 2) return [];
   const known: Id[] = [];
   if (scheme === "ip") {
-    const forwardedFor = options.useForwardedFor ? headers.get("x-forwarded-for") : undefined;
-    const address = callerOf(remote, forwardedFor);
-    // An entry for loopback does not mean those who only come through it.
-    known.push({ scheme, id: isLoopback(address) && !isLocal ? "" : ipIdOf(address) });
+    known.push({ scheme, id: ipIdOf(remote) });
   } else if (scheme === "x509" && certificateName !== undefined) {
     known.push(...x509Ids(certificateName, options.auth));
   }
   const bytes = credential === undefined ? null : new TextEncoder().encode(credential);
   const { ok, ids } = authenticate(scheme, bytes, known, options.auth);
-  return ok ? ids : [];
+  return [...ok ? ids : [], ...scheme === "digest" ? jaasIds(credential ?? "", options) : []];
+}
+
+/** HTTP has no SASL exchange, so a user of the JAAS file sends `user:password` as a digest login. */
+function jaasIds(credential: string, { auth, saslUsers, saslNames }: AccessOptions): Id[] {
+  const colon = credential.indexOf(":");
+  if (saslUsers === null || colon < 0) return [];
+  const login = { user: credential.slice(0, colon), password: credential.slice(colon + 1) };
+  const name = passwordLogin(login, saslUsers, saslNames);
+  return name === null ? [] : saslIds(name, auth);
 }
 
 /**
@@ -158,10 +155,4 @@ export function originRefusal(headers: ReadonlyMap<string, string>): Refusal | n
   const host = headers.get("host")?.toLowerCase() ?? "";
   if (origin === undefined || [`http://${host}`, `https://${host}`].includes(origin)) return null;
   return { status: 403, error: "a web page of another origin must not send this command" };
-}
-
-/** The client address that a trusted proxy reports, otherwise the address of the connection. */
-export function callerOf(remote: string, forwardedFor: string | undefined): string {
-  const last = forwardedFor?.split(",").at(-1)?.trim() ?? "";
-  return last === "" ? remote : last;
 }

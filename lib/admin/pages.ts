@@ -6,7 +6,7 @@
 // code but no reason, we give the reason.
 
 import type { FourLetterWords } from "./four_letter.ts";
-import { refusalOf, type Sender } from "./page_auth.ts";
+import { type Guard, refusalOf, type Sender } from "./page_auth.ts";
 import type { PagesView } from "./page_views.ts";
 import {
   type Asked,
@@ -71,7 +71,7 @@ export class AdminPages {
    */
   usageRefusal(visitor: Sender, login: string, view: PagesView): string | null {
     const headers = new Map(visitor.headers).set("authorization", login);
-    const guard = { needsLogin: false, admitsLoopback: false, showsPast: true };
+    const guard: Guard = { needsLogin: false, admitsLoopback: false, reach: "past paths" };
     return refusalOf(guard, { ...visitor, headers }, view.access(), this.#options)?.error ?? null;
   }
 

@@ -77,11 +77,12 @@ const route = (
 
 const guarded = (guard: Guard) => (row: Route): Route => ({ ...row, guard });
 /** Java gives these to anybody, so its callers send no login. */
-const hidden = guarded({ needsLogin: false, admitsLoopback: false });
-const withLogin = guarded({ needsLogin: true, admitsLoopback: false });
-const withLoginForPast = guarded({ needsLogin: true, admitsLoopback: false, showsPast: true });
+const withPaths = guarded({ needsLogin: false, admitsLoopback: false, reach: "paths" });
+const hidden = guarded({ needsLogin: false, admitsLoopback: false, reach: "all" });
+const withLogin = guarded({ needsLogin: true, admitsLoopback: false, reach: "all" });
+const withLoginForPast = guarded({ needsLogin: true, admitsLoopback: false, reach: "past paths" });
 /** These show no data and change none, and whoever runs the server needs them. */
-const withLoginOrLocal = guarded({ needsLogin: true, admitsLoopback: true });
+const withLoginOrLocal = guarded({ needsLogin: true, admitsLoopback: true, reach: "all" });
 
 const getAlways = (names: string[], fill: (page: Map<string, Json>, view: PagesView) => void) =>
   route(names, "GET", "nothing", ({ view }) => {
@@ -121,7 +122,7 @@ export const ROUTES: readonly Route[] = [
     page.set("datadir_size", data);
     page.set("logdir_size", log);
   }),
-  hidden(get(["dump"], (page, _view, serving) => {
+  withPaths(get(["dump"], (page, _view, serving) => {
     const expiries = fields();
     for (const [mono, ids] of serving.expiries()) expiries.set(String(Math.floor(mono)), ids);
     const ephemerals = fields();
@@ -193,7 +194,7 @@ export const ROUTES: readonly Route[] = [
   }),
   withLoginForPast(route(["usage"], "GET", "serving", usage)),
   get(["voting_view"], (page, { member }) => void page.set("current_config", votersRow(member))),
-  hidden(get(["watches", "wchc"], (page, _view, serving) => {
+  withPaths(get(["watches", "wchc"], (page, _view, serving) => {
     const bySession = fields();
     const room = new PathRoom(page);
     for (const [id, paths] of room.open(serving.watches())) {
@@ -201,7 +202,7 @@ export const ROUTES: readonly Route[] = [
     }
     page.set("session_id_to_watched_paths", bySession);
   })),
-  hidden(get(["watches_by_path", "wchp"], (page, _view, serving) => {
+  withPaths(get(["watches_by_path", "wchp"], (page, _view, serving) => {
     const byPath = new Map<string, Json[]>();
     const room = new PathRoom(page);
     for (const [id, paths] of room.open(serving.watches())) {

@@ -7,7 +7,14 @@
 import { Buffer } from "node:buffer";
 import { isFault } from "../base/errors.ts";
 import type { GssAcceptor, GssInitiator } from "../ports.ts";
-import { checkResponse, digestChallenge, type SaslRefusal, type SaslService } from "./sasl.ts";
+import {
+  checkResponse,
+  digestChallenge,
+  hasPassword,
+  type SaslCredentials,
+  type SaslRefusal,
+  type SaslService,
+} from "./sasl.ts";
 
 export type { SaslRefusal } from "./sasl.ts";
 
@@ -53,10 +60,23 @@ export class DigestAcceptor implements AcceptingSide {
     const checked = checkResponse(this.#service, this.#nonce, token, this.#users);
     if ("why" in checked) return checked;
     const { user, proof } = checked;
-    const id = this.#nameOf !== null && user.includes("@") ? this.#nameOf(user, user) : user;
+    const id = idOfUser(user, this.#nameOf);
     return typeof id === "string" ? { token: proof, user: id } : id;
   }
 }
+
+/** The id that DIGEST-MD5 would give for this user and password; null if it would refuse them. */
+export function passwordLogin(
+  login: SaslCredentials,
+  users: ReadonlyMap<string, string>,
+  nameOf: NameRule | null,
+): string | null {
+  const id = hasPassword(login, users) ? idOfUser(login.user, nameOf) : null;
+  return typeof id === "string" ? id : null;
+}
+
+const idOfUser = (user: string, nameOf: NameRule | null): string | SaslRefusal =>
+  nameOf !== null && user.includes("@") ? nameOf(user, user) : user;
 
 /** The only layer that we offer is "none", with a buffer size of 0. */
 const NO_LAYER = Uint8Array.of(1, 0, 0, 0);

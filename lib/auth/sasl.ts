@@ -83,6 +83,15 @@ export function checkResponse(
   return { user, proof: bytesOf(`rspauth=${digestOf(matching[0], facts, "")}`) };
 }
 
+/** Checks a password that was sent as it is. The time tells nothing of the user or the password. */
+export function hasPassword(
+  { user, password }: SaslCredentials,
+  users: ReadonlyMap<string, string>,
+): boolean {
+  const hashOf = (text: string): Buffer => createHash("sha256").update(utf8Bytes(text)).digest();
+  return timingSafeEqual(hashOf(password), hashOf(users.get(user) ?? "")) && users.has(user);
+}
+
 /**
  * A client's response to a challenge, and the proof that a server must send then if it knows the
  * password. `cnonce` must be new for every exchange.

@@ -30,7 +30,8 @@ export const stepDown = command({
     },
   },
   more: "The leader must be a zkpeer with an AdminServer. If the ensemble hides anything, " +
-    "name localhost on the leader's machine, or be an administrator, which --sasl cannot show. " +
+    "name localhost on the leader's machine, or be the super user: by --key-store, or by " +
+    "--auth, also for a user of the JAAS file. " +
     "The exit code is 0 only when the wanted member leads.",
   async run(options, io, words) {
     const end = (code: number, text: string): number => {

@@ -45,7 +45,8 @@ export const top = command({
     ...ENSEMBLE_OPTIONS,
   },
   more: "zkpeer members need their AdminServer. If the ensemble hides anything, the caller must " +
-    "be an administrator, which --sasl cannot show. Java members tell only their connections. " +
+    "be the super user: by --key-store, or by --auth, also for a user of the JAAS file. " +
+    "Java members tell only their connections. " +
     "The exit code is 0 if every member has told what it can, and else 1.",
   async run(options, io, words) {
     const target = ensembleOf(options, io, words);

@@ -62,7 +62,6 @@ export interface AccessFields {
   adminSnapshotEnabled: boolean;
   adminRestoreEnabled: boolean;
   adminRateLimitIntervalMs: number;
-  adminUseForwardedFor: boolean;
   skipAcl: boolean;
   superUser: string | null;
   letAnySaslUserDoX: string | null;

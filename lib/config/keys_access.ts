@@ -110,13 +110,6 @@ export const ACCESS: Table<AccessFields> = {
     "time between two snapshots or restores",
     { remark: "for snapshots Java takes the number for microseconds, and so do we" },
   ),
-  adminUseForwardedFor: honoured(
-    "IPAuthenticationProvider.usexforwardedfor",
-    bool,
-    false,
-    "S",
-    "trust the last X-Forwarded-For entry",
-  ),
   skipAcl: honoured("skipACL", yesNo, false, "A", "no permission checks at all"),
   superUser: honoured("superUser", name, null, "A", "SASL name with super rights", {
     remark: "superUser.X lines add more",
@@ -270,6 +263,13 @@ function tlsRest(prefix: string): Key[] {
 /** Other keys for administration and access: no effect here, or some values are refused. */
 export const ACCESS_REST: readonly Key[] = [
   ignored("admin.httpVersion", int(), 11, "S", "the AdminServer speaks HTTP/1.1"),
+  ignored(
+    "IPAuthenticationProvider.usexforwardedfor",
+    bool,
+    false,
+    "S",
+    "no address makes a caller of the AdminServer an administrator",
+  ),
   refused(
     "kerberos.canonicalizeHostNames",
     bool,

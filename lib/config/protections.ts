@@ -24,7 +24,6 @@ const PROTECTIONS: readonly (readonly [keys: RegExp, value: boolean, subject: st
   [/^admin\.(snapshot|restore)\.enabled$/, false, "the ban on this command"],
   [/^admin\.forceHttps$/, true, "the demand for HTTPS"],
   [/^admin\.needClientAuth$/, true, "the demand for a client certificate"],
-  [/\.usexforwardedfor$/, false, "the ban on X-Forwarded-For"],
   [/^audit\.enable$/, true, "the audit log"],
   [/^enforceQuota$/, true, "the enforcement of quotas"],
   [/^digest\.enabled$/, true, "the check of the tree's digest"],

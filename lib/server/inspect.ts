@@ -155,9 +155,9 @@ export class Inspection {
     return report && { ...report, state: this.#state.surveys.report() };
   }
 
-  /** Whether {@link usage} may show the path of a protected znode that is gone. */
-  get remembersProtectedZnodes(): boolean {
-    return this.#state.surveys.remembersProtectedZnodes;
+  /** Whether {@link usage} may show the path of an unreadable znode that is gone. */
+  get remembersUnreadableZnodes(): boolean {
+    return this.#state.surveys.remembersUnreadableZnodes;
   }
 
   /** Sessions that this server expires, by the monotonic time at which they end. */

@@ -31,27 +31,27 @@ export class Surveys {
   /** Null: usage is not counted, or the server has stopped. */
   #tree: TreeState | null;
   #isQueued = false;
-  /** How many znodes were protected after the last txn, and when they last became fewer. */
-  #protectedCount: number;
+  /** How many znodes the world could not read after the last txn, and when they last became fewer. */
+  #unreadableCount: number;
   #fewerAt: Millis = -Infinity;
 
   constructor(state: SurveysDeps) {
     const { options, tree, instant } = this.#state = state;
     this.#tree = options.countsUsage ? new TreeState(tree, ROWS_MAX, instant) : null;
-    this.#protectedCount = tree.protectedCount;
+    this.#unreadableCount = tree.unreadableCount;
   }
 
   /** `write`: the request, if a client of this server has sent it. */
   committed(txn: Txn, { node }: Applied, write: Waiting | null): void {
     const { accounting, mono, tree } = this.#state;
     this.#tree?.committed(txn, node, write && accounting.nameOf(write.conn), mono);
-    const { protectedCount } = tree;
-    if (protectedCount < this.#protectedCount) this.#fewerAt = mono;
-    this.#protectedCount = protectedCount;
+    const { unreadableCount } = tree;
+    if (unreadableCount < this.#unreadableCount) this.#fewerAt = mono;
+    this.#unreadableCount = unreadableCount;
   }
 
-  /** Whether a survey, or the account of the last minute, may have a protected znode that is gone. */
-  get remembersProtectedZnodes(): boolean {
+  /** Whether a survey, or the account of the last minute, may have an unreadable znode that is gone. */
+  get remembersUnreadableZnodes(): boolean {
     if (this.#tree === null || this.#fewerAt === -Infinity) return false;
     return this.#fewerAt >= Math.min(this.#state.mono - REMEMBERED_MS, this.#tree.lookedAt);
   }

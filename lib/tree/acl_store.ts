@@ -13,6 +13,7 @@ import { type HeapTable, keyBytes, TextMap } from "./text_map.ts";
 /** The number that means "no list": open to the world. */
 export const OPEN_ACL_ID = -1;
 const ID_MAX = 0x7ffffffe;
+const READ_PERM = 1;
 const ALL_PERMS = 31;
 
 /** The list of a node whose real list is missing: only a super user has access. */
@@ -27,7 +28,8 @@ interface Entry extends NumberedList {
   /** How many lists were added before it. */
   readonly serial: number;
   readonly key: string;
-  readonly isProtective: boolean;
+  /** The permissions of the world. */
+  readonly open: number;
   uses: number;
 }
 
@@ -37,6 +39,8 @@ export class AclStore implements HeapTable {
   added = 0;
   /** How many znodes have a list that refuses the world something. */
   protectedCount = 0;
+  /** How many of them the world may not read. */
+  unreadableCount = 0;
   readonly #byId = new LargeMap<number, Entry>();
   readonly #byKey = new TextMap<Entry>();
   #last: Entry | null = null;
@@ -132,7 +136,8 @@ export class AclStore implements HeapTable {
 
   #count(entry: Entry, change: number): void {
     entry.uses += change;
-    if (entry.isProtective) this.protectedCount += change;
+    if (entry.open !== ALL_PERMS) this.protectedCount += change;
+    if ((entry.open & READ_PERM) === 0) this.unreadableCount += change;
   }
 
   #freeNumber(): number {
@@ -141,9 +146,9 @@ export class AclStore implements HeapTable {
   }
 
   #add(id: number, list: readonly ACL[], key: string): Entry {
-    const isProtective = worldPerms(list) !== ALL_PERMS;
+    const open = worldPerms(list);
     const serial = this.added++;
-    const entry: Entry = { id, list: list.map(copyOf), serial, key, isProtective, uses: 0 };
+    const entry: Entry = { id, list: list.map(copyOf), serial, key, open, uses: 0 };
     this.heapBytes += bytesOf(entry);
     this.#byId.set(id, entry);
     this.#byKey.set(key, entry);

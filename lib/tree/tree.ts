@@ -102,12 +102,16 @@ export class Tree extends TreeView {
     const config = this.get(CONFIG_PATH);
     const acl = config === undefined ? null : this.acl(config);
     const isUsual = acl?.length === 1 && worldPerms(acl) === worldPerms(READ_ONLY);
-    return this.protectedCount > (isUsual ? 1 : 0);
+    return this.store.acls.protectedCount > (isUsual ? 1 : 0);
   }
 
-  /** How many znodes refuse the world something, with the config. */
-  get protectedCount(): number {
-    return this.store.acls.protectedCount;
+  get hasUnreadableZnodes(): boolean {
+    return this.unreadableCount > 0;
+  }
+
+  /** How many znodes the world may not read. */
+  get unreadableCount(): number {
+    return this.store.acls.unreadableCount;
   }
 
   /** What the present znodes need, with their access lists and quotas. */

@@ -5,36 +5,39 @@ import { it } from "node:test";
 import { namesBelow, whyHidden, whyShutOut } from "../../lib/admin/hiding.ts";
 import { acl } from "../support/data/tree_txns.ts";
 
-const [NOW, BEFORE] = [{ hasProtectedZnodes: true }, { remembersProtectedZnodes: true }];
+const READ_ONLY = { hasProtectedZnodes: true };
+const NOW = { ...READ_ONLY, hasUnreadableZnodes: true };
+const BEFORE = { remembersUnreadableZnodes: true };
 const [SKIPPED, LOGIN] = [{ skipACL: true }, { enforcedSchemes: ["digest"] }];
 const NOTHING = /^null$/;
 
 const HIDDEN = [
-  ["all znodes are open", {}, {}, true, NOTHING],
-  ["a znode is protected", NOW, {}, false, /are protected/],
-  ["its list is skipped", NOW, SKIPPED, false, NOTHING],
-  ["a page shows a protected znode that is gone", BEFORE, {}, true, /were protected/],
-  ["a page shows only the present", BEFORE, {}, undefined, NOTHING],
-  ["the list of the gone znode was skipped", BEFORE, SKIPPED, true, NOTHING],
-  ["clients must log in", {}, LOGIN, false, /must log in/],
-  [
-    "clients must log in, and lists are skipped",
-    NOW,
-    { ...LOGIN, ...SKIPPED },
-    false,
-    /must log in/,
-  ],
+  ["all znodes are open", {}, {}, "past paths", NOTHING],
+  ["a znode is protected", NOW, {}, "all", /are protected/],
+  ["a page has paths, and a znode is unreadable", NOW, {}, "paths", /are protected/],
+  ["a page has past paths, and a znode is unreadable", NOW, {}, "past paths", /are protected/],
+  ["a znode is read-only", READ_ONLY, {}, "all", /are protected/],
+  ["a page has paths, and a znode is read-only", READ_ONLY, {}, "paths", NOTHING],
+  ["a page has past paths, and a znode is read-only", READ_ONLY, {}, "past paths", NOTHING],
+  ["its list is skipped", NOW, SKIPPED, "all", NOTHING],
+  ["a page shows a protected znode that is gone", BEFORE, {}, "past paths", /were protected/],
+  ["a page shows only the present", BEFORE, {}, "paths", NOTHING],
+  ["the list of the gone znode was skipped", BEFORE, SKIPPED, "past paths", NOTHING],
+  ["clients must log in", {}, LOGIN, "all", /must log in/],
+  ["a page has paths, and clients must log in", {}, LOGIN, "paths", /must log in/],
+  ["clients must log in, and lists are skipped", NOW, { ...LOGIN, ...SKIPPED }, "all", /must log/],
 ];
-for (const [when, tree, auth, showsPast, why] of HIDDEN) {
+for (const [when, tree, auth, reach, why] of HIDDEN) {
   it(`${why === NOTHING ? "nothing" : "something"} is hidden if ${when}`, () => {
     const options = { skipACL: false, enforcedSchemes: null, ...auth };
-    assert.match(`${whyHidden({ hasProtectedZnodes: false, ...tree }, options, showsPast)}`, why);
+    const open = { hasProtectedZnodes: false, hasUnreadableZnodes: false };
+    assert.match(`${whyHidden({ ...open, ...tree }, options, reach)}`, why);
   });
 }
 
 it("the names of children are hidden unless the world may read their parent", () => {
   const lists = [acl(1), acl(30), acl(31, "ip", "10.0.0.1")];
-  assert.deepEqual(lists.map((list) => namesBelow(list).hasProtectedZnodes), [false, true, true]);
+  assert.deepEqual(lists.map((list) => namesBelow(list).hasUnreadableZnodes), [false, true, true]);
 });
 
 const [plain, tls] = [false, true].map((needsCertificate) => (host) => ({

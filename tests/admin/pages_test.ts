@@ -22,7 +22,8 @@ const OPTIONS: PagesOptions = {
   restoreEnabled: true,
   serializeLastZxid: true,
   rateLimitIntervalMs: 300_000,
-  useForwardedFor: false,
+  saslUsers: null,
+  saslNames: null,
   ownHosts: [],
 };
 const ANYBODY = { authorization: "digest a:b" };
@@ -52,7 +53,7 @@ class World {
       whyHidden: () => null,
       isRootListable: () => true,
       access: () => ({
-        lists: serving && { rootAcl: OPEN, hasProtectedZnodes: false },
+        lists: serving && { rootAcl: OPEN, hasProtectedZnodes: false, hasUnreadableZnodes: false },
         clientPorts: [{ host: "", needsCertificate: false }],
       }),
       gauges: () => serving?.gauges() ?? [["peer_state", "looking"]],

@@ -122,6 +122,19 @@ describe("loading", () => {
     assert.equal(tree.hasProtectedZnodes, false);
   });
 
+  test("counts the znodes that the world may not read", () => {
+    for (let perms = 0; perms <= 31; perms++) {
+      const list = [...acl(31, "ip", "10.0.0.1"), ...acl(perms)];
+      const tree = load([[1n, OPEN], [2n, list]], [["/a", 2n], ["/b", 2n], ["/c", 1n]]);
+      assert.equal(tree.unreadableCount, perms % 2 === 0 ? 2 : 0, `${perms}`);
+      tree.apply(txnOf(deletePart("/a"), { zxid: 1n }), false);
+      assert.equal(tree.hasUnreadableZnodes, perms % 2 === 0);
+      tree.apply(txnOf(deletePart("/b"), { zxid: 2n }), false);
+      assert.equal(tree.hasUnreadableZnodes, false);
+    }
+    assert.equal(load([[1n, OPEN]], [["/a", 9n]]).hasUnreadableZnodes, true, "a missing list");
+  });
+
   test("two numbers for one list become one, and any number is accepted", () => {
     const tree = load(
       [[1n, OPEN], [2n, OPEN], [1n << 40n, acl(1)], [-7n, acl(2)], [3n, null]],

@@ -190,7 +190,8 @@ export class Operator {
         ? {
           rootAcl: tree.aclShown(ROOT),
           hasProtectedZnodes: tree.hasProtectedZnodes,
-          remembersProtectedZnodes: server?.inspection.remembersProtectedZnodes,
+          hasUnreadableZnodes: tree.hasUnreadableZnodes,
+          remembersUnreadableZnodes: server?.inspection.remembersUnreadableZnodes,
         }
         : null,
       clientPorts: clientPortsAt(config, plain?.ip ?? plain?.host, secure?.ip ?? secure?.host),
@@ -235,10 +236,10 @@ export class Operator {
       version: VERSION,
       serving,
       metrics: this.meters,
-      whyHidden: () => server && whyHidden(server.tree, authOptions(config)),
+      whyHidden: () => server && whyHidden(server.tree, authOptions(config), "paths"),
       isRootListable: () =>
         server !== null &&
-        whyHidden(namesBelow(server.tree.aclShown(ROOT)), authOptions(config)) === null,
+        whyHidden(namesBelow(server.tree.aclShown(ROOT)), authOptions(config), "paths") === null,
       gauges: () => this.#gauges(serving),
       environment: () => this.#facts?.environment(VERSION) ?? [],
       settings: () => this.#settings(),
