@@ -69,6 +69,7 @@ import { type HistoryHandler, Replica } from "./replica.ts";
 import { committedBytesMax, CommittedLog } from "../zab/serving/catch_up.ts";
 import type { RoleContext } from "./roles/role.ts";
 import { SelfTest, type SelfTestPorts } from "./self_test/self_test.ts";
+import { Visits } from "./self_test/visits.ts";
 import { StandaloneRole } from "./roles/standalone.ts";
 import {
   authOptions,
@@ -92,9 +93,10 @@ export interface PeerPorts extends Pick<SelfTestPorts, "certificates" | "hasHand
   readonly newRealClock?: () => Clock;
   /** For links between members, and for clients unless `clientNetwork` is given. */
   readonly network: Network;
-  /** Tells `network` how to ask who is listed, by which it judges callers. */
+  /** Tells `network` how to ask who is listed, and whom to tell of a caller that it does not know. */
   readonly followMembers?: (
     roster: () => { memberships: readonly Membership[]; allowedNames: readonly string[] },
+    lookFor: Visits["lookFor"],
   ) => void;
   /** Listens at `clientPort`. */
   readonly clientNetwork?: Network;
@@ -192,6 +194,7 @@ export class Peer implements RoleContext {
   #replica: Replica | null = null;
   #ensemble: EnsembleMember | null = null;
   #guest: Guest | null = null;
+  #visits: Visits | null = null;
   #current: CurrentRole | null = null;
   #purge: Autopurge | null = null;
   #server: Server | null = null;
@@ -368,10 +371,12 @@ export class Peer implements RoleContext {
       this.#handler,
     );
     this.#current = this.#ensemble.current;
-    this.#ports.followMembers?.(() => ({
-      memberships: this.#ensemble?.memberships ?? [],
-      allowedNames: this.config.quorumAllowedNames,
-    }));
+    const memberships = (): Membership[] => this.#ensemble?.memberships ?? [];
+    this.#visits = new Visits({ ...this.#ports, sasl: this.#memberSasl }, config, memberships);
+    this.#ports.followMembers?.(
+      () => ({ memberships: memberships(), allowedNames: this.config.quorumAllowedNames }),
+      (certificate) => this.#visits?.lookFor(certificate),
+    );
     this.#ensemble.start();
     this.#schedule();
   }
@@ -578,6 +583,7 @@ export class Peer implements RoleContext {
     this.#isStopped = true;
     this.#audit?.stopped();
     this.selfTest?.stop();
+    this.#visits?.stop();
     this.#ensemble?.stop();
     this.#guest?.stop();
     this.#current?.stop();

@@ -8,13 +8,20 @@ import { parseAddress } from "../auth/ip.ts";
 import type { Certificate } from "./certificate.ts";
 
 /** `host` is a name, or an address as text. */
-export function namesHost(certificate: Certificate, host: string): boolean {
+export const namesHost = (certificate: Certificate, host: string): boolean =>
+  hasName(certificate, host, matches);
+
+/** The same, but a name with a `*` stands for no host. */
+export const namesHostExactly = (certificate: Certificate, host: string): boolean =>
+  hasName(certificate, host, (name, host) => !name.includes("*") && matches(name, host));
+
+function hasName(certificate: Certificate, host: string, fits: typeof matches): boolean {
   const { addresses, dnsNames } = certificate;
   if (addresses.length === 0 && dnsNames.length === 0) {
-    return certificate.commonName !== null && matches(certificate.commonName, host);
+    return certificate.commonName !== null && fits(certificate.commonName, host);
   }
   const address = parseAddress(host.split("%", 1)[0]);
-  if (address === null) return dnsNames.some((name) => matches(name, host));
+  if (address === null) return dnsNames.some((name) => fits(name, host));
   const bytes = Uint8Array.from(address);
   return addresses.some((own) => equals(own, bytes));
 }

@@ -107,7 +107,7 @@ export function hostPorts(
     disk: diskOf(config),
     lockFolder,
     certificates,
-    followMembers: (roster) => security.memberNames?.follow(roster),
+    followMembers: (roster, lookFor) => security.memberNames?.follow(roster, lookFor),
     hasHandles,
     memoryLimit: memoryLimit(),
     heapLimit: engineHeapLimit(),

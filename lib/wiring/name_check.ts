@@ -8,6 +8,7 @@ import type { TLSSocket } from "node:tls";
 import { isAnyHost } from "../base/address.ts";
 import { ExitCode, Fault } from "../base/errors.ts";
 import type { Sid } from "../base/ids.ts";
+import { VERSION } from "../base/version.ts";
 import type { Complaint, Config, Member } from "../config/config.ts";
 import { HostClock } from "../host/clock.ts";
 import { HostNetwork } from "../host/net/network.ts";
@@ -22,8 +23,8 @@ import type { Millis } from "../ports.ts";
 import { pageOf, partsOf } from "../remote/page.ts";
 import { getPage } from "../remote/words.ts";
 import { type Certificate, parseCertificate, type Side } from "../tls/certificate.ts";
-import { hostsOf } from "../tls/host_names.ts";
-import { ALLOWED_KEY, listedHosts, type MemberNames, namesAny } from "../tls/member_names.ts";
+import { hostsOf, namesHost } from "../tls/host_names.ts";
+import { ALLOWED_KEY, howToAdmit, listedHosts, type MemberNames } from "../tls/member_names.ts";
 import { hostRemote } from "./connect.ts";
 import { kerberosOf } from "./kerberos.ts";
 import { membersUseTls, namedSides, NAMES_KEY, serverSecurity } from "./tls_settings.ts";
@@ -40,6 +41,7 @@ export interface NameFindings {
   readonly closings: readonly Closing[];
   /** About those whom this member would surely refuse. */
   readonly errors: readonly Complaint[];
+  /** With the exit code of a doubt if another member will refuse somebody. */
   readonly warnings: readonly Complaint[];
   /** What could not be found out, in sentences. */
   readonly gaps: readonly string[];
@@ -48,7 +50,6 @@ export interface NameFindings {
 /** A member, as the others see it. */
 interface Seen {
   readonly sid: Sid;
-  readonly isObserver: boolean;
   readonly hosts: readonly string[];
   readonly certificate: Certificate;
   readonly address: string;
@@ -71,6 +72,7 @@ export async function nameFindings(config: Config): Promise<NameFindings | null>
   const seen = found.filter((one) => typeof one !== "string");
   const gaps = found.filter((one) => typeof one === "string");
   const complaints = await Promise.all([
+    ...memberNames === null ? [] : refusalsByRule(config, memberNames, seen),
     ...seen.map((other) => refusalByName(config, checked, other)),
     ...checked.includes("client")
       ? (observers ?? []).map((one) => observerWarning(config, one))
@@ -85,6 +87,7 @@ export async function nameFindings(config: Config): Promise<NameFindings | null>
   if (checksCallers && hasStoreForDialling(config)) {
     gaps.push("The certificates with which the others dial were not seen.");
   }
+  if (memberNames !== null) gaps.push(...gapOfOwnHost(config, memberNames, seen));
   const closings = memberNames === null
     ? []
     : await closingsOf(config, memberNames, seen, observers ?? []);
@@ -106,36 +109,74 @@ const hasStoreForDialling = ({ quorumTls }: Config): boolean =>
 
 // ---- our rule ---------------------------------------------------------------------------------
 
-/** A member dials each voter, and so learns its certificate, unless that one dials with another. */
+/** Whether a member that has `own` refuses `other`, if its settings are like ours. */
+const refuses = (names: MemberNames, own: Certificate, other: Certificate): boolean => {
+  const its = names.withOwn(own);
+  return its.needsName("server") && !its.knows(other, "server");
+};
+
+/** One complaint for each member that this one refuses, or another one once that is upgraded. */
+function refusalsByRule(config: Config, names: MemberNames, seen: readonly Seen[]): Complaint[] {
+  const own = names.shownAs("server");
+  const members: Omit<Seen, "address">[] = [...seen];
+  if (own !== undefined && ownHosts(config).length > 0) {
+    members.push({ sid: config.sid, certificate: own, hosts: ownHosts(config) });
+  }
+  return members.flatMap((member): Complaint | [] => {
+    const { sid, certificate, hosts } = member;
+    const about = { key: ALLOWED_KEY, where: null, hint: howToAdmit(certificate) };
+    const whom = `${sid === config.sid ? "this member" : `server.${sid}`}: ` +
+      mismatch(member, hosts);
+    if (own !== undefined && refuses(names, own, certificate)) {
+      const message = `this member would refuse ${whom}`;
+      return { ...about, severity: "error", exitCode: ExitCode.invocation, message };
+    }
+    const others = seen.filter((other) => refuses(names, other.certificate, certificate));
+    if (others.length === 0) return [];
+    const who = others.map(({ sid }) => `server.${sid}`).join(" and ");
+    const message = `with zkpeer ${VERSION}, ${who} would refuse ${whom}`;
+    return { ...about, severity: "warning", exitCode: ExitCode.doubt, message };
+  });
+}
+
+const ownHosts = ({ membership, sid }: Config): string[] =>
+  listedHosts(membership.members.get(sid));
+
+/** If our own line has 0.0.0.0, only the others know which host our certificate must name. */
+function gapOfOwnHost(config: Config, names: MemberNames, seen: readonly Seen[]): string[] {
+  const own = names.shownAs("server");
+  if (own === undefined || ownHosts(config).length > 0) return [];
+  if (!seen.some(({ certificate }) => refuses(names, certificate, own))) return [];
+  return [
+    `The line server.${config.sid} has no host, so this member's certificate was not compared. It ` +
+    `is for ${hostsOf(own)}, and must name the host that the other members list.`,
+  ];
+}
+
+/** The callers whose certificates cannot be read at a listed port. */
 async function closingsOf(
   config: Config,
   names: MemberNames,
   members: readonly Seen[],
   observers: readonly Observer[],
 ): Promise<Closing[]> {
-  const closings: Closing[] = [];
-  for (const { sid, isObserver, certificate } of members) {
-    const who = `the members' ports to server.${sid}, if it dials through NAT`;
-    if (hasStoreForDialling(config)) {
-      closings.push([
-        who,
-        advice("the name in its client.keyStore, unless that is a listed host,"),
-      ]);
-    } else if (isObserver && !names.knows(certificate)) {
-      closings.push([who, advice(hostsOf(certificate))]);
-    }
-  }
+  const needsName = names.needsName("client");
+  const closings = (hasStoreForDialling(config) ? members : []).map(({ sid }): Closing => [
+    `the members' ports to server.${sid}${needsName ? "" : ", if it dials through NAT"}`,
+    advice("its client.keyStore"),
+  ]);
   for (const { sid, address } of observers) {
-    if (await new Promise((done) => names.isListedAddress(address, done))) continue;
+    if (!needsName && await new Promise((done) => names.isListedAddress(address, done))) continue;
     closings.push([
       `the members' ports to the observer ${sid} at ${address}, which is not listed`,
-      advice("the name in its certificate, unless that is a listed host,"),
+      advice("its certificate"),
     ]);
   }
   return closings;
 }
 
-const advice = (name: string): string => `add ${name} to ${ALLOWED_KEY}`;
+const advice = (place: string): string =>
+  `add the name in ${place}, unless that is a listed host, to ${ALLOWED_KEY}; a * names no host`;
 
 // ---- Java's check of names --------------------------------------------------------------------
 
@@ -148,7 +189,10 @@ const complaint = (severity: Complaint["severity"], message: string): Complaint 
   hint: `set ${NAMES_KEY}=false on all members until each certificate names its host`,
 });
 
-const mismatch = ({ certificate }: Seen, wanted: readonly string[]): string =>
+const namesAny = (certificate: Certificate, hosts: readonly string[]): boolean =>
+  hosts.some((host) => namesHost(certificate, host));
+
+const mismatch = ({ certificate }: Pick<Seen, "certificate">, wanted: readonly string[]): string =>
   `its certificate is for ${hostsOf(certificate)}, not for ${wanted.join(" or ")}`;
 
 async function refusalByName(
@@ -195,7 +239,8 @@ async function withName({ quorumTls }: Config, address: string): Promise<string[
 /** For each member, what it shows or why that is not known. */
 function lookAt(config: Config, members: readonly Member[]): Promise<(Seen | string)[]> {
   const quorumTls = { ...config.quorumTls, hostnameVerification: false };
-  const lenient = serverSecurity({ ...config, quorumTls }, () => {}).members;
+  // With port unification, our rule does not apply either.
+  const lenient = serverSecurity({ ...config, quorumTls, portUnification: true }, () => {}).members;
   const logins = memberSaslOptions(config);
   const sasl = logins && new MemberSasl(logins, new HostRandom(), kerberosOf(config));
   return Promise.all(members.map(async (member) => {
@@ -208,14 +253,7 @@ function lookAt(config: Config, members: readonly Member[]): Promise<(Seen | str
           if (secured instanceof Fault) return done(secured);
           const { raw } = (secured.socket as TLSSocket).getPeerCertificate();
           const certificate = parseCertificate(new Uint8Array(raw));
-          const isObserver = member.role === "observer";
-          seen.push({
-            sid: member.sid,
-            isObserver,
-            hosts: listedHosts(member),
-            certificate,
-            address,
-          });
+          seen.push({ sid: member.sid, hosts: listedHosts(member), certificate, address });
           done(secured);
         });
       },

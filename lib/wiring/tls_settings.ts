@@ -196,8 +196,7 @@ function memberNamesOf(config: Config, files: CredentialFiles): MemberNames | nu
   if (config.portUnification || config.quorumTls.clientAuth !== "need") return null;
   const roster = { memberships: [config.membership], allowedNames: config.quorumAllowedNames };
   return new MemberNames(roster, {
-    ownCertificates: () =>
-      [files.shownAs("client"), files.shownAs("server")].flatMap((own) => own ?? []),
+    shownAs: (side) => files.shownAs(side),
     addressesOf: currentAddresses,
   });
 }

@@ -11,6 +11,7 @@ import { createServer } from "node:tls";
 import { runHere } from "../support/fakes/io.ts";
 import { issue } from "../support/pki/certificates.ts";
 import { pemStore, pemTrust } from "../support/pki/key_stores.ts";
+import { Samples } from "../support/samples.ts";
 import { freePorts } from "../support/servers/java.ts";
 
 const dir = mkdtempSync(join(tmpdir(), "zkpeer-rehearsed-names-"));
@@ -65,8 +66,8 @@ describe("a rehearsal with TLS between the members", () => {
     "one certificate for all hosts": [HOSTS, HOSTS, HOSTS],
     "one certificate for this host only": [ONE, ONE, ONE],
     "certificates for no host": [[], [], []],
-    "a certificate for one host, and others for none": [[], [], THREE],
-    "a certificate for another host": [ONE, TWO, ["app.test"]],
+    "wildcard certificates": [["*.test"], ["*.test"], ["*.test"]],
+    "certificates for hosts that are not listed": [["a.test"], ["b.test"], []],
   };
   for (const [title, names] of Object.entries(HARMLESS)) {
     it(`sees no refusal with ${title}`, async () => {
@@ -77,13 +78,45 @@ describe("a rehearsal with TLS between the members", () => {
     });
   }
 
+  it("fails for a member whose certificate names no listed host, if its own does", async () => {
+    for (const role of ["participant", "observer"]) {
+      for (const names of [["app.test"], ["*.test"], []]) {
+        const { code, said } = await rehearse([ONE, TWO, names], [`${KEY}=false`], null, role);
+        assert.equal(code, 2, said);
+        assert.match(said, RegExp(`^error: .*this member would refuse server.3: .*${ALLOWED}`));
+        assert.doesNotMatch(said, /refuse server.2/);
+      }
+    }
+    const [refusal] = (await rehearse([ONE, TWO, ["app.test"]])).said.split("\n");
+    new Samples("docs/start/swapping.md").sample("error: this member").assertShows(refusal);
+    const { said } = await rehearse([ONE, TWO, ["app.test"]], [`${ALLOWED}=app.test`]);
+    assert.doesNotMatch(said, /would refuse/);
+  });
+
+  it("names those whom another member would refuse after its upgrade", async () => {
+    const { code, said } = await rehearse([[], ["*.test"], THREE]);
+    assert.equal(code, 5, said);
+    assert.deepEqual(said.match(/server.\d would refuse [^:]+/g), [
+      "server.3 would refuse server.2",
+      "server.3 would refuse this member",
+    ]);
+    assert.match(said, /^But a member would be refused later/m);
+  });
+
+  it("says that it cannot compare its own certificate with a line that has no host", async () => {
+    const { said } = await rehearse([ONE, TWO, THREE], ["server.1=0.0.0.0:1:2"]);
+    assert.match(said, /^The line server.1 has no host, .* for 127.0.0.1, /m);
+    assert.doesNotMatch(said, /would refuse/);
+  });
+
   it("fails for a member that Java's check would refuse, and names the key", async () => {
-    const { code, said } = await rehearse([ONE, TWO, ["app.test"]], [`${KEY}=true`]);
+    const names = [["app.test"], TWO, ["app.test"]];
+    const { code, said } = await rehearse(names, [`${KEY}=true`, `${ALLOWED}=app.test`]);
     assert.equal(code, 2, said);
     assert.match(said, RegExp(`^error: .*would refuse server.3: .*app.test.*${KEY}=false`));
     assert.match(said, /^members' ports .*; dialled members and callers must name their hosts$/m);
     assert.doesNotMatch(said, /refuse server.2/);
-    const without = await rehearse([ONE, TWO, ["app.test"]], [`${KEY}=false`]);
+    const without = await rehearse(names, [`${KEY}=false`, `${ALLOWED}=app.test`]);
     assert.equal(without.code, 5, without.said);
     assert.doesNotMatch(without.said, /would refuse/);
   });
@@ -94,25 +127,27 @@ describe("a rehearsal with TLS between the members", () => {
   });
 
   it("names the members whose certificates this one would not learn", async () => {
-    const closed = async (lines) => {
-      const { code, said } = await rehearse([ONE, TWO, ["app.test"]], lines, null, "observer");
+    const closed = async (names, lines) => {
+      const { code, said } = await rehearse(names, lines, null, "observer");
       assert.equal(code, 5, said);
-      return said.match(/(?<=^ +the members' ports to )server.*/gm) ?? [];
+      return said.match(/(?<=^ +the members' ports to )server.*?(?= {2})/gm) ?? [];
     };
-    const [observer, ...others] = await closed([]);
-    assert.match(
-      observer,
-      RegExp(`^server.3, if it dials through NAT +add app.test to ${ALLOWED}`),
+    const nameless = [[], [], ["app.test"]];
+    assert.deepEqual(await closed(nameless, []), []);
+    const split = [`ssl.quorum.client.keyStore.location=${dir}/own.pem`];
+    assert.deepEqual(await closed([ONE, TWO, THREE], split), ["server.2", "server.3"]);
+    assert.deepEqual(
+      await closed(nameless, split),
+      [2, 3].map((sid) => `server.${sid}, if it dials through NAT`),
     );
-    assert.deepEqual([others, await closed([`${ALLOWED}=app.test`])], [[], []]);
-    const split = await closed([`ssl.quorum.client.keyStore.location=${dir}/own.pem`]);
-    assert.deepEqual(split.map((line) => line.slice(0, 8)), ["server.2", "server.3"]);
   });
 
   it("names an observer that is not listed, or says that it could not look", async () => {
     const observers = [[2, "127.0.0.9"], [77, "127.0.0.9"], [78, HOSTS[2]]]
       .map(([sid, host]) => ({ sid, remote_socket_address: `/${host}:4000` }));
-    const { said } = await rehearse([ONE, TWO, THREE], [], observers);
+    const named = await rehearse([ONE, TWO, THREE], [], observers);
+    assert.deepEqual(named.said.match(/(?<=to the observer )\d+/g), ["77", "78"]);
+    const { said } = await rehearse([[], [], []], [], observers);
     assert.match(said, RegExp(`would close:\n.*observer 77 at 127.0.0.9, .*unless.*${ALLOWED}`));
     assert.doesNotMatch(said, /observer (2|78) |were not seen/);
     const strict = await rehearse([ONE, TWO, THREE], [`${KEY}=true`], observers);

@@ -14,7 +14,7 @@ import { Samples } from "../support/samples.ts";
 import { withAllPorts } from "../support/servers/all_ports.ts";
 import { startChild } from "../support/servers/child.ts";
 import { freePorts } from "../support/servers/java.ts";
-import { loopback } from "../support/servers/mixed_ensemble.ts";
+import { loopback, MixedEnsemble, OURS } from "../support/servers/mixed_ensemble.ts";
 import { runCommand } from "../support/servers/run_command.ts";
 import { using } from "../support/servers/secured.ts";
 import { startZkpeer, zkpeerCommand } from "../support/servers/zkpeer.ts";
@@ -111,5 +111,40 @@ it("the election port, the quorum port and an observer master's port refuse a cl
       await breakOff(port, STAGES["after a request"], SILENCE);
       await says(mixed.server(sid), RegExp(`is refused.*is for ${name}, and no server.N line`));
     }
+  });
+});
+
+/** Members with these names in their certificates, and these hosts. */
+async function layWith(names, hosts, options) {
+  const members = hosts.map((host, at) => ({
+    version: OURS,
+    host,
+    settings: { "ssl.quorum.keyStore.location": keysFor(names[at]) },
+  }));
+  const settings = { sslQuorum: "true", "ssl.quorum.trustStore.location": trust };
+  return await MixedEnsemble.lay(members, { settings, ...options });
+}
+
+it("a certificate for another host at a member's address makes no quorum", async () => {
+  const hosts = ["127.0.0.1", "127.0.0.1"];
+  await using(await layWith([["127.0.0.1"], ["printer.test"]], hosts), async (mixed) => {
+    await mixed.start(1, 2);
+    const port = mixed.seat(2).electionPort;
+    for (const from of [`:${port} `, `:(?!${port} )\\d+ `]) {
+      await says(mixed.server(1), RegExp(`is refused from=127.0.0.1${from}.*is for printer.test`));
+    }
+    assert.equal((await mixed.roles()).size, 0);
+  });
+});
+
+it("an observer with a wildcard certificate of its own joins through NAT", async () => {
+  const hosts = await Promise.all([1, 2].map(loopback));
+  const laid = await layWith([["*.test"], ["*.test"]], hosts, { observers: [2] });
+  laid.configure({ standaloneEnabled: "false" });
+  await using(laid, async (mixed) => {
+    await mixed.startFirst(1);
+    await mixed.serving([1]);
+    await mixed.start(2);
+    assert.deepEqual(await mixed.serving([1, 2], 30_000), ["leader", "observer"]);
   });
 });

@@ -119,10 +119,19 @@ describe("a member checks names as the manual says", () => {
         for (const { written, hosts, keys } of KINDS) {
           const passes = (wanted) => wanted?.some((host) => hosts.includes(host)) ?? true;
           const pair = `[${own.written}] meets [${written}]`;
-          const isMember = passes([ZK1, ZK2, ZK3]) || keys === own.keys;
-          assert.equal(await dials(dialler, keys), passes(dialled), `${pair}, which it dials`);
-          assert.equal(await admits(far, keys), isMember && passes(caller), `${pair} through NAT`);
-          assert.equal(await admits(near, keys), passes(caller), `${pair} from a listed address`);
+          const namesAny = (names, ...more) =>
+            [ZK1, ZK2, ZK3, ...more].some((host) => names.includes(host));
+          const isMember = namesAny(written) || keys === own.keys;
+          const atAddress = isMember || !namesAny(own.written);
+          assert.deepEqual({
+            dialled: await dials(dialler, keys),
+            throughNat: await admits(far, keys),
+            atListedAddress: await admits(near, keys),
+          }, {
+            dialled: atAddress && passes(dialled),
+            throughNat: isMember && passes(caller),
+            atListedAddress: (atAddress || namesAny(written, HERE)) && passes(caller),
+          }, pair);
         }
       }
     });
@@ -144,13 +153,17 @@ describe("a member", () => {
     for (const keys of [keysFor(["backup.test"]), keysFor(["::1"]), job([])]) {
       assert.equal(await admits(own, keys), true);
     }
-    for (const keys of [job(["app.test"]), nameless]) assert.equal(await admits(own, keys), false);
+    for (const keys of [job(["app.test"]), keysFor(["back*.test"]), nameless]) {
+      assert.equal(await admits(own, keys), false);
+    }
+    assert.equal(await dials(own, keysFor(["backup.test"])), true);
   });
 
-  it("admits any certificate from the address of a listed name, while it has that", async () => {
-    const beside = (host) =>
-      admits(member(keysFor([ZK1]), { "server.3": `${host}:1:2` }), nameless);
-    assert.deepEqual([await beside(NEAR), await beside(GONE)], [true, false]);
+  it("without a name admits any certificate from the current address of a listed one", async () => {
+    const beside = (host, own) =>
+      admits(member(keysFor(own), { "server.3": `${host}:1:2` }), nameless);
+    assert.deepEqual([await beside(NEAR, []), await beside(GONE, [])], [true, false]);
+    assert.equal(await beside(NEAR, [ZK1]), false);
   });
 
   it("asks for the name of a caller's address only for Java's check", async () => {
@@ -169,7 +182,9 @@ describe("a member", () => {
     const unbound = member(keys, { "server.1": "0.0.0.0:1:2" });
     const guest = member(keys, {}, { guestId: () => 77n });
     assert.equal(await admits(unbound, nameless), false);
-    for (const own of [unbound, guest]) assert.ok(await dials(own, nameless));
+    for (const own of [unbound, guest]) assert.ok(await dials(own, keysFor([ZK2])));
+    // Only the guest finds the host of its certificate in a line.
+    assert.deepEqual([await dials(unbound, nameless), await dials(guest, nameless)], [true, false]);
   });
 
   it("takes no line with 0.0.0.0 for the host of a member", async () => {
@@ -199,7 +214,7 @@ describe("a member", () => {
   it("follows the members of a reconfig, and keeps checking when it is removed", async () => {
     const own = member(keysFor([ZK1]));
     let memberships = [listing(1, 2, 3)];
-    own.memberNames.follow(() => ({ memberships, allowedNames: [] }));
+    own.memberNames.follow(() => ({ memberships, allowedNames: [] }), () => {});
     const callers = [keysFor([ZK3]), keysFor([ZK4]), nameless];
     const admitted = () => Promise.all(callers.map((keys) => admits(own, keys)));
     assert.deepEqual(await admitted(), [true, false, false]);

@@ -1,6 +1,8 @@
 // An ensemble with TLS between its members becomes ours member by member, without a new setting,
-// whatever its certificates name. After each step, the leader stops, and the other two go on.
+// whatever its certificates name. After each step, the leader stops, and the other two go on. Halfway,
+// all certificates are renewed.
 
+import assert from "node:assert/strict";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -15,6 +17,8 @@ import { using } from "../support/servers/secured.ts";
 const JAVA = "3.9.5";
 const root = issue({ name: "Root", isCa: true });
 const issueFor = (hosts) => issue({ name: "member", issuer: root, hosts });
+/** Java and the last release find each of the hosts in this common name. */
+const wildcardFor = ([host]) => issue({ name: host.replace(/\d+$/, "*"), issuer: root });
 
 /** The certificates of members on these hosts. */
 const KINDS = {
@@ -22,33 +26,52 @@ const KINDS = {
   "one certificate for no host": () => Array(3).fill(issueFor([])),
   "a certificate for each host": (hosts) => hosts.map((host) => issueFor([host])),
   "three certificates for no host": (hosts) => hosts.map(() => issueFor([])),
+  "one wildcard certificate": (hosts) => Array(hosts.length).fill(wildcardFor(hosts)),
+  "a wildcard certificate for each": (hosts) => hosts.map(() => wildcardFor(hosts)),
 };
 
 /** All connections come from 127.0.0.1. */
 const PLACES = {
   "at listed addresses": () => Array(3).fill("127.0.0.1"),
-  "behind NAT": () => Promise.all([1, 2, 3].map(loopback)),
+  "behind NAT": async () => {
+    const host = await loopback();
+    return [1, 2, 3].map((last) => host.replace(/\d+$/, last));
+  },
 };
 
 const old = mkdtempSync(join(tmpdir(), "zkpeer-last-release-"));
 before(() => unpackLastRelease(old));
 after(() => rmSync(old, { recursive: true }));
 
-async function upgrade(kind, hosts, certificates) {
+/** `body` also gets a function that writes the key stores, and what runs as our members. */
+async function withMembers(kinds, hosts, certificates, options, body) {
   const dir = mkdtempSync(join(tmpdir(), "zkpeer-member-certificates-"));
+  const store = (sid, certificate) => pemStore(join(dir, `${sid}.pem`), certificate);
   const members = hosts.map((host, at) => ({
-    version: kind,
+    version: kinds[at],
     host,
     settings: {
       sslQuorum: "true",
-      "ssl.quorum.keyStore.location": pemStore(join(dir, `${at}.pem`), certificates[at]),
+      "ssl.quorum.keyStore.location": store(at + 1, certificates[at]),
       "ssl.quorum.trustStore.location": pemTrust(join(dir, "ca.pem"), root),
     },
   }));
-  const launch = { checkout: old };
-  await using(await MixedEnsemble.lay(members, { dir, launch }), async (mixed) => {
+  const launch = {};
+  const laid = await MixedEnsemble.lay(members, { dir, launch, ...options });
+  await using(laid, (mixed) => body(mixed, store, launch));
+}
+
+function upgrade(kind, hosts, certificatesOf) {
+  const kinds = hosts.map(() => kind);
+  return withMembers(kinds, hosts, certificatesOf(hosts), {}, async (mixed, store, launch) => {
+    launch.checkout = old;
     await mixed.startAll();
     for (const sid of mixed.sids) {
+      const startAgain = async (other) => {
+        launch.checkout = other > sid ? old : undefined;
+        await mixed.start(other);
+        await mixed.serving(mixed.sids, 60_000);
+      };
       launch.checkout = undefined;
       await mixed.become(sid, OURS);
       await mixed.serving();
@@ -56,10 +79,16 @@ async function upgrade(kind, hosts, certificates) {
       const leader = await mixed.leader();
       await mixed.stop(leader);
       await mixed.serving(mixed.sids.filter((other) => other !== leader));
-      launch.checkout = leader > sid ? old : undefined;
-      await mixed.start(leader);
-      await mixed.serving();
+      await startAgain(leader);
       await mixed.align(`/back-${sid}`);
+      if (sid !== 2) continue;
+      for (const [at, certificate] of certificatesOf(hosts).entries()) {
+        await mixed.stop(at + 1);
+        await mixed.serving(mixed.sids.filter((other) => other !== at + 1));
+        store(at + 1, certificate);
+        await startAgain(at + 1);
+        await mixed.align(`/renewed-${at + 1}`);
+      }
     }
   });
 }
@@ -70,11 +99,44 @@ for (const kind of [OURS, JAVA]) {
   describe(`an ensemble of ${from} keeps its quorum`, { skip }, () => {
     for (const [place, hostsOf] of Object.entries(PLACES)) {
       for (const [title, certificatesOf] of Object.entries(KINDS)) {
-        it(`${place}, with ${title}`, async () => {
-          const hosts = await hostsOf();
-          await upgrade(kind, hosts, certificatesOf(hosts));
-        });
+        it(`${place}, with ${title}`, async () => upgrade(kind, await hostsOf(), certificatesOf));
       }
     }
   });
+
+  it(`an observer of ${from} with its own wildcard joins through NAT`, { skip }, async () => {
+    const hosts = await PLACES["behind NAT"]();
+    const certificates = hosts.map(() => wildcardFor(hosts));
+    const options = { observers: [3] };
+    await withMembers(
+      [OURS, OURS, kind],
+      hosts,
+      certificates,
+      options,
+      async (mixed, _, launch) => {
+        await mixed.start(1, 2);
+        await mixed.serving([1, 2]);
+        launch.checkout = old;
+        await mixed.start(3);
+        assert.deepEqual(await mixed.serving([3], 30_000), ["observer"]);
+      },
+    );
+  });
 }
+
+it("members replace wildcards by their hosts without a restart, and elect meanwhile", async () => {
+  const hosts = await PLACES["behind NAT"]();
+  const certificates = hosts.map(() => wildcardFor(hosts));
+  const options = { settings: { sslQuorumReloadCertFiles: "true" } };
+  await withMembers([OURS, OURS, OURS], hosts, certificates, options, async (mixed, store) => {
+    await mixed.startAll();
+    const leader = await mixed.leader();
+    const [renewed, other] = mixed.sids.filter((sid) => sid !== leader);
+    store(renewed, issueFor([hosts[renewed - 1]]));
+    const isLoaded = () =>
+      Promise.resolve(/key stores have changed/.test(mixed.server(renewed).log()));
+    await mixed.eventually("the new store", 30_000, isLoaded);
+    await mixed.stop(leader);
+    await mixed.persist([renewed, other], "/half-renewed");
+  });
+});

@@ -1,4 +1,5 @@
-// What a member remembers and looks up to judge a caller. tests/host/member_names_test.ts has real handshakes.
+// Whom a member takes for another one, and what it remembers and looks up for that.
+// tests/host/member_names_test.ts has real handshakes.
 
 import assert from "node:assert/strict";
 import { it } from "node:test";
@@ -18,10 +19,10 @@ function member(...hosts) {
   };
   list(...hosts);
   const addressesOf = (host, done) => lookUps.set(host, done);
-  const names = new MemberNames(roster, { ownCertificates: () => [], addressesOf });
+  const names = new MemberNames(roster, { shownAs: () => undefined, addressesOf });
   const verdictsFor = (address) => {
     const verdicts = [];
-    names.judge(first, address, (why) => verdicts.push(why === null));
+    names.judgeCaller(first, address, (why) => verdicts.push(why === null));
     return verdicts;
   };
   return { names, list, lookUps, verdictsFor };
@@ -29,21 +30,21 @@ function member(...hosts) {
 
 it("a member remembers the latest certificate at each port of a listed host", () => {
   const { names } = member("zk1");
-  const known = () => [first, second].map((one) => names.knows(one));
-  names.sawAt({ host: "zk1", port: 1 }, first);
+  const known = () => [first, second].map((one) => names.knows(one, "client"));
+  names.judgeDialled(first, { host: "zk1", port: 1 });
   assert.deepEqual(known(), [true, false]);
-  names.sawAt({ host: "zk1", port: 1 }, second);
+  names.judgeDialled(second, { host: "zk1", port: 1 });
   assert.deepEqual(known(), [false, true]);
-  names.sawAt({ host: "zk1", port: 2 }, first);
+  names.judgeDialled(first, { host: "zk1", port: 2 });
   assert.deepEqual(known(), [true, true]);
 });
 
 it("a member forgets the certificate of a host that is not listed", () => {
   const { names, list } = member("zk1");
-  names.sawAt({ host: "zk1", port: 1 }, first);
-  names.sawAt({ host: "zk2", port: 1 }, second);
+  names.judgeDialled(first, { host: "zk1", port: 1 });
+  names.judgeDialled(second, { host: "zk2", port: 1 });
   list("zk2");
-  assert.deepEqual([first, second].map((one) => names.knows(one)), [false, false]);
+  assert.deepEqual([first, second].map((one) => names.knows(one, "client")), [false, false]);
 });
 
 it("a caller from a listed address does not wait for the names of other members", () => {
@@ -78,12 +79,12 @@ function judged(certificate, address) {
     allowedNames: ["guest"],
   };
   const names = new MemberNames({ memberships: [], allowedNames: [] }, {
-    ownCertificates: () => [first],
+    shownAs: () => first,
     addressesOf: (host, done) => done(ADDRESSES[host]),
   });
-  names.follow(() => roster);
+  names.follow(() => roster, () => {});
   const verdicts = [];
-  names.judge(certificate, address, (why) => verdicts.push(why));
+  names.judgeCaller(certificate, address, (why) => verdicts.push(why));
   assert.equal(verdicts.length, 1);
   return verdicts[0];
 }
@@ -117,3 +118,110 @@ it("a refusal names the certificate, its hosts, and the key that admits it", () 
 });
 
 it("a member that is not listed has no hosts", () => assert.deepEqual(listedHosts(undefined), []));
+
+const [LISTED, ALLOWED] = [["zk1.test", "zk2.test", "192.0.2.3"], "backup.test"];
+const kind = (name, hosts, names) => ({
+  title: `CN=${name} for [${hosts}]`,
+  make: () => parseCertificate(issue({ name, hosts }).der),
+  names,
+});
+/** `names`: whether it names a listed host, only the allowed name, or neither. */
+const KINDS = [
+  kind("member", ["zk1.test"], "listed"),
+  kind("member", ["ZK2.test"], "listed"),
+  kind("member", ["192.0.2.3"], "listed"),
+  kind("member", ["*.test", "zk2.test"], "listed"),
+  kind("zk1.test", [], "listed"),
+  kind("member", [ALLOWED], "allowed"),
+  kind(ALLOWED, [], "allowed"),
+  kind("member", [], null),
+  kind("printer.test", [], null),
+  kind("member", ["printer.test"], null),
+  kind("zk1.test", ["printer.test"], null),
+  kind("member", [ELSEWHERE], null),
+  ...["*.test", "zk*.test", "*1.test", "zk1.test*", "back*.test", "192.0.2.*", "*"].flatMap((
+    pattern,
+  ) => [kind("member", [pattern], null), kind(pattern, [], null)]),
+].map((one) => ({ ...one, own: one.make(), other: one.make() }));
+
+/** `own` has our certificate for each side, and may be changed. */
+function rule(own) {
+  const sought = [];
+  const roster = { memberships: [linesOf(...LISTED)], allowedNames: [ALLOWED] };
+  const names = new MemberNames(roster, {
+    shownAs: (side) => own[side],
+    addressesOf: (host, done) => done([`192.0.2.${LISTED.indexOf(host) + 1}`]),
+  });
+  names.follow(() => roster, (certificate) => sought.push(certificate));
+  const admits = (certificate, address) => {
+    let verdict;
+    names.judgeCaller(certificate, address, (why) => verdict = why === null);
+    return verdict;
+  };
+  const dials = (certificate, host = "zk2.test", port = 1) =>
+    names.judgeDialled(certificate, { host, port }) === null;
+  return { names, admits, dials, sought };
+}
+
+it("an address stands in for a name only if our certificate for that side names no listed host", () => {
+  for (const client of KINDS) {
+    for (const server of KINDS) {
+      for (const { title, names, other } of KINDS) {
+        const { admits, dials, sought } = rule({ client: client.own, server: server.own });
+        const [asCaller, asDialled] = [client, server]
+          .map((own) => names !== null || own.names !== "listed");
+        const found = {
+          throughNat: admits(other, ELSEWHERE),
+          isSought: sought.length > 0,
+          atListedAddress: admits(other, "192.0.2.2"),
+          dialled: dials(other),
+          throughNatOnceDialled: admits(other, ELSEWHERE),
+          shared: [client, server].every(({ own }) => admits(own, ELSEWHERE) && dials(own)),
+        };
+        assert.deepEqual(found, {
+          throughNat: names !== null,
+          isSought: names === null && asCaller,
+          atListedAddress: asCaller,
+          dialled: asDialled,
+          throughNatOnceDialled: asCaller && asDialled,
+          shared: true,
+        }, `dials with ${client.title}, listens with ${server.title}, meets ${title}`);
+      }
+    }
+  }
+});
+
+it("a renewal without a restart cuts off no member that was dialled before", () => {
+  for (const before of KINDS) {
+    for (const after of KINDS) {
+      const own = { client: before.own, server: before.own };
+      const { admits, dials } = rule(own);
+      assert.ok(dials(before.other));
+      Object.assign(own, { client: after.own, server: after.own });
+      const what = `from ${before.title} to ${after.title}`;
+      // The second dial replaces what the first one has left.
+      assert.ok(dials(before.other) && dials(before.other, "zk2.test", 2), what);
+      assert.ok(dials(before.other) && admits(before.other, ELSEWHERE), what);
+      assert.equal(dials(first), after.names !== "listed", what);
+      assert.ok(dials(after.other) && admits(after.other, ELSEWHERE), what);
+    }
+  }
+});
+
+it("a host that is dialled but not listed may name itself", () => {
+  const { dials, admits } = rule({ client: KINDS[0].own, server: KINDS[0].own });
+  const next = certificateFor("zk4.test");
+  assert.deepEqual([dials(next, "zk4.test"), dials(next), admits(next, ELSEWHERE)], [
+    true,
+    false,
+    false,
+  ]);
+});
+
+it("a refusal of a wildcard certificate asks for another certificate", () => {
+  const byCommonName = parseCertificate(issue({ name: "*.test" }).der);
+  for (const certificate of [certificateFor("*.test"), byCommonName]) {
+    assert.match(judged(certificate, ELSEWHERE), /; a \* names no member, so issue it for /);
+  }
+  assert.match(judged(certificateFor("*.test", "app"), ELSEWHERE), /; to admit it, add its name/);
+});

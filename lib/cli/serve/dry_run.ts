@@ -105,6 +105,7 @@ export async function dryRun(options: ServeOptions, io: CliIo): Promise<number> 
   const doubts = [
     opened.length > 0 && "But read first what the swap would open, at the top.\n",
     options.warnings.some(isDoubt) && "But its key store has not passed the check.\n",
+    names?.warnings.some(isDoubt) && "But a member would be refused later; see the warnings.\n",
     (gaps.length > 0 || isNewer) && "But not everything could be checked; see above.\n",
   ].filter(Boolean);
   io.stdout.write(doubts.join(""));

@@ -35,7 +35,7 @@ export interface TlsPolicy {
   /** Whose names are checked. */
   readonly checksServerName: boolean;
   readonly checksClientName: boolean;
-  /** On the ports of members: which callers with a trusted certificate are admitted. */
+  /** On the ports of members: which trusted certificates are admitted, in both directions. */
   readonly memberNames?: MemberNames | null;
   /** Whether the name may be asked of the name server by the address. */
   readonly reverseLookup: boolean;
@@ -198,7 +198,11 @@ export class TlsSecurity implements SocketSecurity {
       this.#decide(secure, credentials, "client", hosts, (outcome) => {
         if (outcome instanceof Fault) return refuse(outcome.message);
         if (outcome === null || !memberNames) return admit(outcome);
-        memberNames.judge(outcome, address, (why) => why === null ? admit(outcome) : refuse(why));
+        memberNames.judgeCaller(
+          outcome,
+          address,
+          (why) => why === null ? admit(outcome) : refuse(why),
+        );
       });
     };
     secure.once("secure", () => {
@@ -241,6 +245,10 @@ export class TlsSecurity implements SocketSecurity {
     };
     const failed = (why: string): void =>
       finish(new Fault("LINK", `the TLS handshake failed: ${why}`, { where, isHandshake: true }));
+    const refuse = (why: string): void => {
+      this.#logRefusal(where, why);
+      finish(new Fault("LINK", why, { isHandshake: true, isOurRefusal: true }));
+    };
     secure.on("error", (error) => failed(error.message));
     closeAtErrors(secure);
     secure.on("close", () => failed("closed by the other side"));
@@ -248,13 +256,9 @@ export class TlsSecurity implements SocketSecurity {
       pauseReading(secure);
       const hosts = this.#policy.checksServerName ? [...new Set([address, host])] : null;
       this.#decide(secure, credentials, "server", hosts, (outcome) => {
-        if (outcome instanceof Fault) {
-          this.#logRefusal(where, outcome.message);
-          return finish(
-            new Fault("LINK", outcome.message, { isHandshake: true, isOurRefusal: true }),
-          );
-        }
-        if (outcome !== null) this.#policy.memberNames?.sawAt({ host, port }, outcome);
+        if (outcome instanceof Fault) return refuse(outcome.message);
+        const why = outcome && this.#policy.memberNames?.judgeDialled(outcome, { host, port });
+        if (why) return refuse(why);
         const certificateLives = livesOf(
           shownBy(secure).map(parseCertificate),
           credentials.anchors,
