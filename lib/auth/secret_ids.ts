@@ -13,12 +13,12 @@ export const SECRET_SCHEMES: readonly string[] = ["digest", "auth"];
 const HASHES = ["SHA1", "SHA-256", "SHA3-256"];
 
 /** Without a colon in a credential, a server takes all of it for the user's name. */
-export const isNameSecret = (id: string): boolean =>
-  HASHES.some((name) => digestIdOf(id.split(":", 1)[0], name) === id);
+export const isNameSecret = (id: string, hashes: readonly string[] = HASHES): boolean =>
+  hashes.some((name) => digestIdOf(id.split(":", 1)[0], name) === id);
 
 /** The id with `*` for each character of its secret. Without a colon, all may be a password. */
-export function withoutSecret({ scheme, id }: Id): Id {
+export function withoutSecret({ scheme, id }: Id, hashes: readonly string[] = HASHES): Id {
   if (id === null || !SECRET_SCHEMES.includes(scheme ?? "")) return { scheme, id };
-  const kept = isNameSecret(id) ? "" : id.slice(0, id.indexOf(":") + 1);
+  const kept = isNameSecret(id, hashes) ? "" : id.slice(0, id.indexOf(":") + 1);
   return { scheme, id: kept.padEnd(id.length, "*") };
 }

@@ -2,6 +2,7 @@
 // server writes them for its own clients, after the commit.
 //
 // Must agree with Java's AuditHelper, ZKAuditProvider and DataTree.deleteNodes, quirks included.
+// Unlike theirs, the lines show no password and no hash of one.
 
 import type { AuthOptions } from "../auth/mod.ts";
 import { userNameOf } from "../auth/mod.ts";
@@ -104,7 +105,7 @@ export class Audit {
     const by = { session: hex(sessionId), user: this.#userOf(ids), ip: conn.address };
     try {
       if (op === OpCode.multi && !isRefused) return this.#multi(by, body, applied);
-      const asked = askedOf(op, body);
+      const asked = askedOf(op, body, this.#auth);
       if (asked === null) return;
       const znode = isRefused ? asked.znode : applied.path;
       this.#write({ ...by, ...asked, znode }, applied.err === 0 ? "success" : "failure");
@@ -136,7 +137,7 @@ export class Audit {
   #userOf(ids: readonly Id[]): string | null {
     let users = this.#users.get(ids);
     if (users === undefined) {
-      const names = inJavaOrder(ids).map((id) => userNameOf(id, this.#auth));
+      const names = inJavaOrder(ids).map((id) => nameOf(id, this.#auth));
       users = names.filter((name) => name.trim() !== "").join(",");
       this.#users.set(ids, users);
     }
@@ -152,8 +153,14 @@ export class Audit {
   }
 }
 
+/** A login without a colon makes the whole password the name of its user. */
+function nameOf(id: Id, auth: AuthOptions): string {
+  const { length } = userNameOf(id, auth);
+  return (withoutSecret(id, [auth.digestAlg]).id ?? "").slice(0, length);
+}
+
 /** Null: requests of this kind have no line. */
-function askedOf(op: number, body: Uint8Array): Asked | null {
+function askedOf(op: number, body: Uint8Array, auth: AuthOptions): Asked | null {
   const input = new Input(body);
   switch (op) {
     case OpCode.create:
@@ -168,7 +175,8 @@ function askedOf(op: number, body: Uint8Array): Asked | null {
       return { operation: "setData", znode: readSetDataRequest(input).path };
     case OpCode.setACL: {
       const { path, acl } = readSetACLRequest(input);
-      return { operation: "setAcl", znode: path, acl: (acl ?? []).map(aclText).join("") };
+      const entries = (acl ?? []).map((entry) => aclText(entry, auth));
+      return { operation: "setAcl", znode: path, acl: entries.join("") };
     }
     case OpCode.multi:
       return { operation: "multiOperation" };
@@ -192,9 +200,8 @@ const LETTERS: readonly (readonly [number, string])[] = [
   [16, "a"],
 ];
 
-/** With the scheme `auth`, many people write their password as the id, which a server ignores. */
-function aclText({ perms, id: given }: ACL): string {
-  const { scheme, id } = given.scheme === "auth" ? withoutSecret(given) : given;
+function aclText({ perms, id: given }: ACL, { digestAlg }: AuthOptions): string {
+  const { scheme, id } = withoutSecret(given, [digestAlg]);
   const letters = LETTERS.filter(([bit]) => (perms & bit) !== 0).map(([, letter]) => letter);
   return `${scheme}:${id}:${letters.join("")}`;
 }

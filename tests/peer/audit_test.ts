@@ -2,6 +2,7 @@
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
+import { digestIdOf } from "../../lib/auth/schemes.ts";
 import { OPEN_ACL, part } from "../../lib/client/client.ts";
 import { writeCreateRequest } from "../../lib/records/client.ts";
 import { OpCode } from "../../lib/txn/opcodes.ts";
@@ -46,6 +47,38 @@ describe("the audit log", () => {
       assert.match(lines[0], /acl=auth:ann:\*\*:cdrwa/);
     }),
   );
+
+  for (const alg of ["SHA1", "SHA-256", "SHA-512"]) {
+    it(`shows no password and no hash of ${alg}, in no field`, () => {
+      const settings = { "audit.enable": "true", "DigestAuthenticationProvider.digestAlg": alg };
+      return new HeldClients({ settings }).run(async (sim) => {
+        const lines = [];
+        sim.cluster.observer.noted = (_, { area, text }) => area === "audit" && lines.push(text);
+        const zk = await sim.at(sim.others[0]);
+        const logins = ["ann:secret1", "secret2"];
+        for (const login of logins) await zk.auth("digest", login);
+        const hashed = logins.map((login) => digestIdOf(login, alg));
+        for (const [at, id] of [...hashed, "bob:secret3", "secret4"].entries()) {
+          const acl = [{ perms: 31, id: { scheme: "digest", id } }];
+          const path = `/z${at}`;
+          await Promise.allSettled([
+            zk.create(path, null, 0, acl),
+            zk.multi([part.create(`${path}m`, null, 0, acl)]),
+            zk.setAcl(path, acl),
+            zk.setAcl("/missing", acl),
+          ]);
+        }
+        assert.equal(lines.length, 16);
+        const text = lines.join("\n");
+        for (const secret of ["secret", ...hashed.map((id) => id.split(":")[1])]) {
+          assert.ok(!text.includes(secret), `${secret} in ${text}`);
+        }
+        assert.match(lines[2], /\tacl=digest:ann:\*+:cdrwa\tresult=success/);
+        const users = /user=(\S+)/.exec(lines[0])[1].split(",");
+        assert.deepEqual(users.filter((user) => !/^\d/.test(user)).sort(), ["*******", "ann"]);
+      });
+    });
+  }
 
   it(
     "lets no client forge a line or a field",
