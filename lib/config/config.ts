@@ -13,10 +13,10 @@ import {
   type Complaint,
   type Entry,
   fileEntries,
-  judgeUnknownToJava,
   listenerText,
   type Override,
   Report,
+  warnIfPrefixed,
 } from "./entries.ts";
 import { plainText, utf8Text } from "./encoding.ts";
 import { flagEntries, judgeFlags } from "./flag_settings.ts";
@@ -38,6 +38,7 @@ import {
   SettingReader,
   whitelist,
 } from "./settings.ts";
+import { judgeIgnoredLines, refuseIdleClientAuth } from "./without_effect.ts";
 import { canonicalHost, type Member, type Membership, NO_MEMBERS } from "./dynamic_config.ts";
 
 export type { Effective } from "./settings.ts";
@@ -109,7 +110,7 @@ export interface ConfigInput {
   readonly env?: Readonly<Record<string, string | undefined>>;
   /** False: the scripts of Java's launcher beside the file do not count. */
   readonly readsScripts?: boolean;
-  /** True: a misspelt security setting is an error. Tools and backups only get a warning. */
+  /** True: a security setting without effect is an error. Tools and backups only get a warning. */
   readonly servesClients?: boolean;
   /** `--myid`: a number, or `hostname` for the number at the end of `hostname`. */
   readonly myid?: string | null;
@@ -164,7 +165,10 @@ export function loadConfig(given: ConfigInput): ConfigResult {
   const entries = effectiveEntries(input, file, flagEntries(flags), report);
   const effective = judgePaths(input, entries, report);
   judgeFlags(flags, effective, report);
-  if (input.servesClients) refuseMisspelt(effective, flags, env, report);
+  if (input.servesClients) {
+    refuseMisspelt(effective, flags, env, report);
+    refuseIdleClientAuth(effective, report);
+  }
   const jaas = { readFile: readUtf8, property: (name: string) => systemProperty(flags, env, name) };
   const config = build(input, configFileText, effective, jaas, report);
   if (config === null || report.hasErrors) return report.failed();
@@ -207,10 +211,11 @@ function effectiveEntries(
   const unknown = file.filter((entry) => entry.unknownToJava !== undefined);
   const isMember = unknown.length > 0 &&
     isMemberBy(input, collect([...below, ...flags, ...known], overrides, env, new Report()));
-  for (const entry of unknown) judgeUnknownToJava(entry, isMember, report);
   const honoured = isMember ? [] : unknown;
+  for (const entry of honoured) warnIfPrefixed(entry, report);
   const ofJava = [...honoured, ...flags, ...known];
   const entries = collect([...below, ...ofJava], overrides, env, report);
+  if (isMember) judgeIgnoredLines(unknown, entries, input.servesClients === true, report);
   for (const entry of new Map(ofJava.map((entry) => [entry.key, entry])).values()) {
     const { key, where, reading } = entry;
     const counts = (entries.get(key) ?? entry) === entry;

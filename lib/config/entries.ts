@@ -148,7 +148,7 @@ export function fileEntries(content: string, path: string, report: Report): read
  * Whether Java reads the key from a property that no line of a file can set, such as
  * `jute.maxbuffer`.
  */
-function hasOtherProperty(key: string): boolean {
+export function hasOtherProperty(key: string): boolean {
   const property = keyNamed(key)?.property ?? null;
   return property !== null && property !== `zookeeper.${key}`;
 }
@@ -159,33 +159,18 @@ export const howToSet = (key: string): string =>
     ? `add -D${keyNamed(key)?.property} to SERVER_JVMFLAGS`
     : `set ${key} in zoo.cfg`;
 
-/**
- * Members of an ensemble share their file. So a line that Java's members ignore is ignored by ours
- * as well. A standalone server uses it.
- */
-export function judgeUnknownToJava(entry: Entry, isMember: boolean, report: Report): void {
+/** A standalone server uses a line that Java ignores. */
+export function warnIfPrefixed(entry: Entry, report: Report): void {
   const { key, where, unknownToJava: written } = entry;
-  if (written === undefined) return;
-  const isPrefixed = written !== key;
-  if (isMember) {
-    report.warn(
-      key,
-      where,
-      `${written} has no effect in the file of an ensemble's member, as with Java`,
-      isPrefixed
-        ? `write ${key}`
-        : `start every member with SERVER_JVMFLAGS=-D${key}=${isSecret(key) ? "..." : entry.value}`,
-    );
-  } else if (isPrefixed) {
-    report.warn(
-      key,
-      where,
-      key === "skipACL" && entry.value === "yes"
-        ? `${written}=yes turns all access lists off here, but a Java server keeps them on`
-        : `${written} is honoured here`,
-      `a Java server makes zookeeper.${written} of it and ignores it; write ${key}`,
-    );
-  }
+  if (written === key) return;
+  report.warn(
+    key,
+    where,
+    key === "skipACL" && entry.value === "yes"
+      ? `${written}=yes turns all access lists off here, but a Java server keeps them on`
+      : `${written} is honoured here`,
+    `a Java server makes zookeeper.${written} of it and ignores it; write ${key}`,
+  );
 }
 
 /** The source of entries that are used when there is no file. */

@@ -2,7 +2,7 @@
 // it would let in those whom the Java server refuses. zoo.cfg overrides flags, as in Java
 // (operations.md 1.1).
 
-import { type Entry, isLeftEmpty, type Report } from "./entries.ts";
+import { type Entry, howToSet, isLeftEmpty, type Report } from "./entries.ts";
 import { asInJava, isOfUnusedTls } from "./java_values.ts";
 import type { Flag, JvmFlags } from "./jvm_flags.ts";
 import { keyNamed, KEYS } from "./keys_access.ts";
@@ -11,6 +11,7 @@ import { isSecret } from "./secrets.ts";
 import { isSecurity, isStrictSwitch, mayConcernSecurity } from "./security_names.ts";
 import { isKnown } from "./shell_script.ts";
 import { shown } from "./values.ts";
+import { wouldProtect } from "./without_effect.ts";
 
 type Entries = ReadonlyMap<string, Entry>;
 
@@ -83,8 +84,12 @@ function lossOf(key: string, flag: Flag, flags: JvmFlags, entries: Entries): Los
   const lost = (why: string, hint = `${set}, or remove the flag`): Loss => (
     { what: `is not in force, because ${why}`, hint, isUnsafe }
   );
+  const protects = isKnown(value) ? wouldProtect(key, value, entries) : isUnsafe;
   if (keyOf(property) === null) {
-    return isUnsafe ? lost("not even Java reads this key from such a flag") : null;
+    // To put it in force at one member could cut that member off from the others.
+    const hint = `remove the flag; to put it in force, ${howToSet(key)} on every server`;
+    const loss = lost("not even Java reads this key from such a flag", hint);
+    return isUnsafe || protects ? { ...loss, isUnsafe: protects } : null;
   }
   const winner = flags.given.findLast((one) => one.property === property && one.value === written);
   if (!flags.given.includes(flag)) {
@@ -108,8 +113,9 @@ function lossOf(key: string, flag: Flag, flags: JvmFlags, entries: Entries): Los
     return { what: "has no effect", hint: allowedText(row, value), isUnsafe };
   }
   if (winner === undefined) {
-    const loss = lost("an empty value overrides it, as in Java", "remove one of the two");
-    return taken === "" ? null : { ...loss, isUnsafe: false };
+    const hint = "remove the flag; to put it in force, remove the empty value";
+    const loss = lost("an empty value overrides it, as in Java", hint);
+    return taken === "" ? null : { ...loss, isUnsafe: protects };
   }
   const isLaterFlag = flag.launcher === null || winner.launcher === null ||
     flag.launcher === winner.launcher;

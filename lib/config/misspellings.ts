@@ -5,13 +5,13 @@ import { editDistance } from "../text/nearest.ts";
 import { type Entry, type Report, VARIABLE_PREFIX } from "./entries.ts";
 import type { JvmFlags } from "./jvm_flags.ts";
 import { KEYS } from "./keys_access.ts";
-import { keepsOut } from "./security_names.ts";
+import { wouldProtect } from "./without_effect.ts";
 
 /** Besides case and punctuation. With two, `observer` would count as a misspelt `server`. */
 const SLIPS_MAX = 1;
 
 const lettersOf = (name: string): string =>
-  name.toLowerCase().replace(/^(zookeeper\.|zkpeer_)|[^a-z\d]/g, "");
+  name.toLowerCase().replace(/^(-d)?(zookeeper\.|zkpeer_)|^-d|[^a-z\d]/g, "");
 
 /** `entries`: the settings from all sources. */
 export function refuseMisspelt(
@@ -32,9 +32,10 @@ export function refuseMisspelt(
     );
     const least = Math.min(...slips);
     const meant = KEYS[slips.indexOf(least)];
-    if (least > SLIPS_MAX || entries.has(meant.name) || !keepsOut(meant, value)) continue;
+    if (least > SLIPS_MAX || entries.has(meant.name)) continue;
+    if (!wouldProtect(meant.name, value, entries)) continue;
     const message = `${name} is unknown, and looks like a misspelt ${meant.name}`;
     report.withdraw(warning);
-    report.error(meant.name, warning.where, message, "correct it, or remove the setting");
+    report.error(meant.name, warning.where, message, "remove it, or correct it on every server");
   }
 }

@@ -1,6 +1,7 @@
 // Tells by its name whether a key concerns security: who gets in, what they may do, and whether
 // that is recorded. For a key that zkpeer does not know, the name is all that there is to go by.
 
+import { isAnyHost } from "../base/address.ts";
 import { keyNamed, nearestKey } from "./keys_access.ts";
 import { protectionOf } from "./protections.ts";
 import { bool, type Key, shown } from "./values.ts";
@@ -36,17 +37,23 @@ export function mayConcernSecurity(name: string): boolean {
   return SECURITY.test(key) || WORDS.test(words) || isSecurity(nearestKey(key) ?? "");
 }
 
-/** Keys that are not switches, and of which any value but our default lets fewer in. */
-const RESTRICTS = new RegExp(
-  "^(admin\\.serverAddress|java\\.net\\.preferIPv4Stack|ensembleAuthName|" +
-    "ssl\\.(quorum\\.)?(server\\.trustStore\\.location|enabledProtocols|ciphersuites))$",
-);
+/** Keys that protections.ts lacks, each with a test of whether a value lets fewer in. */
+const RESTRICTS: readonly (readonly [keys: RegExp, restricts: (value: string) => boolean])[] = [
+  [/^(admin\.server|clientPort|secureClientPort)Address$/, (host) => !isAnyHost(host)],
+  [/^java\.net\.preferIPv4Stack$/, (value) => value === "true"],
+  [/^DigestAuthenticationProvider\.enabled$/, (value) => value === "false"],
+  [/^ssl\.(quorum\.)?clientAuth$/, (value) => value === "need"],
+  [/^ssl\.protocol$/, (value) => value === "tlsv1.3"],
+  [/^ssl\.(quorum\.)?enabledProtocols$/, (list) => !/1\.2.*1\.3|1\.3.*1\.2/.test(list)],
+  [/^(ensembleAuthName|ssl\.(quorum\.)?(server\.trustStore\.location|ciphersuites))$/, () => true],
+];
 
 /** Whether a server without this value would let in somebody whom it keeps out. */
-export function keepsOut(key: Key, value: string): boolean {
+export function keepsOut(key: Key, written: string): boolean {
+  const value = written.trim().toLowerCase();
   const protection = protectionOf(key.name);
-  if (protection === null) return RESTRICTS.test(key.name);
-  return isSecurity(key.name) && value.trim().toLowerCase() === shown(key, protection.value);
+  if (protection !== null) return isSecurity(key.name) && value === shown(key, protection.value);
+  return RESTRICTS.some(([keys, restricts]) => keys.test(key.name) && restricts(value));
 }
 
 const GRANTS = /superUser|superDigest|superPassword|letAnySaslUser|^4lw/;

@@ -215,6 +215,10 @@ describe("a value of zoo.cfg", () => {
     assert.equal(withLines("ssl.crl=true", { ZKPEER_SSL_CRL: "" }).config.tls.crl, true);
     const { warnings } = withLines("ssl.crl=", { JVMFLAGS: "-Dzookeeper.ssl.crl=true" });
     assert.match(warnings[0].message, /an empty value overrides it/);
+    const { complaints } = withLines("audit.enable=", {
+      JVMFLAGS: "-Dzookeeper.audit.enable=true",
+    });
+    assert.match(complaints[0].message, /an empty value overrides it/);
   });
 
   it("causes a warning if it has bytes beyond ASCII, which shows no secret", () => {

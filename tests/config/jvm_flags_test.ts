@@ -221,7 +221,7 @@ describe("a security flag", () => {
   const LOST = [
     [{ ZOO_OPTS: FLAG }, /ZOO_OPTS: .* reads no flags from this variable/],
     [{ KAFKA_OPTS: FLAG, JVMFLAGS: OTHER }, /KAFKA_OPTS: .* JVMFLAGS gives another launcher/],
-    [{ JVMFLAGS: "-Dzookeeper.sslQuorum=true" }, /--set sslQuorum=true/],
+    [{ JVMFLAGS: "-Dzookeeper.sslQuorum=true" }, /such a flag; remove the flag; /],
     [{ JVMFLAGS: "-Dzookeeper.enforce.auth.enabled=yes" }, /write enforce.auth.enabled=true/],
     [{ A: "-Dzookeeper.ssl.keyStore.password=hunter" }, /^(?!.*hunter).*password=\*\*\*/],
     [

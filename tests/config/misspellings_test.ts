@@ -47,7 +47,7 @@ describe("a misspelt setting", () => {
           assert.equal(result.exitCode, 2, name);
           const texts = result.complaints.map(complaintText);
           assert.equal(texts.length, 1, texts.join("\n"));
-          assert.ok(texts[0].includes(`looks like a misspelt ${key}; correct it`), texts[0]);
+          assert.ok(texts[0].includes(`looks like a misspelt ${key}; remove it`), texts[0]);
         }
       });
     }
