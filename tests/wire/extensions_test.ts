@@ -24,6 +24,7 @@ import { SimNetwork } from "../../lib/sim/network.ts";
 import { SimClock } from "../../lib/sim/world.ts";
 import { PacketType } from "../../lib/txn/opcodes.ts";
 import { isMove } from "../../lib/txn/txn.ts";
+import { clientPortsIn, clientPortsLine } from "../../lib/wire/client_ports.ts";
 import { notificationFrame, readNotification } from "../../lib/wire/election.ts";
 import { FrameSplitter } from "../../lib/wire/frames.ts";
 import * as packets from "../../lib/wire/packets.ts";
@@ -297,7 +298,12 @@ const CHECKS = {
     const answer = stage.ask(ELECTION_PORT, bytesAsText(fromHex(SAMPLES.knock[0])));
     const [sent, wanted] = [toHex(Uint8Array.from(answer, (c) => c.charCodeAt(0))), sample]
       .map(notificationOf).map((vote) => ({ ...vote, config: withoutNumbers(vote.config) }));
-    assert.deepEqual(sent, wanted);
+    assert.deepEqual(sent, { ...wanted, config: `${wanted.config}Client ports: N.N.N.N:N\n` });
+  },
+  "client ports"([sample]) {
+    const ports = (host) => [{ host: "10.0.0.5", port: 2181 }, { host, port: 2281 }];
+    assert.equal(clientPortsLine(ports("0.0.0.0")), sample);
+    assert.deepEqual(clientPortsIn(sample, "zk1"), ports("zk1"));
   },
   "question"([sample]) {
     assert.ok(isQuestion(notificationOf(sample)));

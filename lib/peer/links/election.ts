@@ -24,6 +24,7 @@ import {
   readNotification,
   writeInitialMessage,
 } from "../../wire/election.ts";
+import { clientPortsLine } from "../../wire/client_ports.ts";
 import { ByteQueue, FrameSplitter, NOTIFICATION_MAX } from "../../wire/frames.ts";
 import {
   Election,
@@ -64,6 +65,8 @@ export interface ElectionServiceOptions extends ElectionOptions, ElectionPlace {
   readonly helloWithinMs: Millis;
   /** How often to try to bind; 0: without end (`electionPortBindRetry`). */
   readonly bindTries: number;
+  /** To tell in the answer to a knock. */
+  readonly clientPorts?: readonly Address[];
   readonly keepAlive: boolean;
 }
 
@@ -444,7 +447,10 @@ export class ElectionService {
   #answerKnock(id: LinkId, link: Link, sid: Sid): void {
     this.#wires.delete(id);
     const answer = this.#handler.knocked?.(sid === CONSULTING_SID);
-    if (answer !== undefined) link.write(notificationFrame({ ...NO_VOTE, config: answer }, 44));
+    if (answer !== undefined) {
+      const config = answer + clientPortsLine(this.#options.clientPorts ?? []);
+      link.write(notificationFrame({ ...NO_VOTE, config }, 44));
+    }
     link.end();
     this.#mesh.step({ type: "closed", link: id });
   }
