@@ -56,8 +56,8 @@ import { AuthenticatedNetwork, MemberSasl } from "./links/member_sasl.ts";
 import type { Config, Member, Membership } from "../config/config.ts";
 import { ClientHold } from "./client_hold.ts";
 import { CurrentRole } from "./current_role.ts";
-import { Guest } from "./guest/guest.ts";
-import { EnsembleMember, type MemberHandler } from "./member.ts";
+import { Guest, type GuestHandler } from "./guest/guest.ts";
+import { EnsembleMember } from "./member.ts";
 import { MemoryWatch } from "./memory_watch.ts";
 import { judgeMisfits } from "./misfits.ts";
 import { inTurns } from "./operators/in_turns.ts";
@@ -133,7 +133,7 @@ export interface PeerPorts extends Pick<SelfTestPorts, "certificates" | "hasHand
   readonly audit?: AuditSink;
 }
 
-export interface PeerHandler extends MemberHandler, HistoryHandler {
+export interface PeerHandler extends GuestHandler, HistoryHandler {
   /** The server cannot continue; everything is closed already. The process must end. */
   failed(fault: Fault, exitCode?: number): void;
   /** A role serves clients, or none does any more (null). For status lines and tests. */
@@ -666,6 +666,7 @@ export class Peer implements RoleContext {
       word: (word, mask) => this.operator.word(word, mask),
       acceptTicket: this.#acceptTicket(),
       audit: this.#audit,
+      outerAddress: () => this.#guest?.outerAddress ?? null,
     });
   }
 

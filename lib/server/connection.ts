@@ -164,13 +164,20 @@ export class Connection implements Watcher, Expiring {
   bucket = 0;
   readonly #output: ConnectionOutput;
 
-  constructor(output: ConnectionOutput, client: ClientConn, frameLimit: number, wall: number) {
+  /** `aclHost`: its address for ACLs of the scheme `ip`. */
+  constructor(
+    output: ConnectionOutput,
+    client: ClientConn,
+    frameLimit: number,
+    wall: number,
+    aclHost: string = client.host,
+  ) {
     this.#output = output;
     this.client = client;
     this.frames = new FrameSplitter(frameLimit, `client ${addressText(client)}`);
     this.establishedWall = wall;
     this.address = ipIdOf(client.host);
-    this.ids = [{ scheme: "ip", id: this.address }, ...client.ids];
+    this.ids = [{ scheme: "ip", id: ipIdOf(aclHost) }, ...client.ids];
   }
 
   get isOpen(): boolean {

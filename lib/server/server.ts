@@ -136,7 +136,8 @@ export class Server {
       return null;
     }
     const { frameLimit, sessionlessTimeoutMs } = state.options;
-    const conn = new Connection(state.outbox, client, frameLimit, state.wall);
+    const outer = isLoopback(client.host) ? state.outerAddress?.() : null;
+    const conn = new Connection(state.outbox, client, frameLimit, state.wall, outer ?? client.host);
     state.connections.add(conn);
     state.room.accepted(conn);
     state.memory.tls.accepted(conn);

@@ -58,6 +58,8 @@ export interface ServerDeps {
   readonly acceptTicket?: (() => AcceptingSide) | null;
   /** Absent: no audit log. */
   readonly audit?: Audit | null;
+  /** The address that clients on loopback have for ACLs; absent or null: their own. */
+  readonly outerAddress?: () => string | null;
 }
 
 export class ServerState {
@@ -78,6 +80,7 @@ export class ServerState {
   readonly word: ServerDeps["word"];
   readonly acceptTicket: (() => AcceptingSide) | null;
   readonly audit: Audit | null;
+  readonly outerAddress: ServerDeps["outerAddress"];
   readonly limits: Limits;
   readonly room: ClientRoom;
   readonly stats: ServerStats;
@@ -126,6 +129,7 @@ export class ServerState {
     this.word = deps.word;
     this.acceptTicket = deps.acceptTicket ?? null;
     this.audit = deps.audit ?? null;
+    this.outerAddress = deps.outerAddress;
     this.limits = deps.limits ?? WIDE_LIMITS;
     this.room = new ClientRoom(this);
     this.#now = deps.now;

@@ -80,7 +80,9 @@ it("beside a Java leader", { skip }, async (t) => {
     });
 
     await t.test("zkpeer observe answers what is executed", async () => {
-      const list = mixed.seats.map((s) => `${s.sid}=${host}:${s.quorumPort}:${s.electionPort}`);
+      const list = mixed.seats.map((s) =>
+        `${s.sid}=${host}:${s.quorumPort}:${s.electionPort};${s.clientPort}`
+      );
       const guest = startChild(
         [...zkpeerCommand(), "observe", list.join(), "--client-port", `${host}:${guestPort}`],
         { logFile: join(dir, "guest.log") },

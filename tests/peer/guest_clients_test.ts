@@ -254,3 +254,28 @@ it("a guest without clients joins the successor of a silent leader without a pau
       }
     },
   ));
+
+describe("for ACLs of the scheme ip, a guest's client", () => {
+  for (
+    const [guestHost, clientHost, seenAs] of [
+      ["10.0.4.1", "127.0.0.1", "10.0.4.1"],
+      ["10.0.4.1", "10.0.1.7", "10.0.1.7"],
+      ["127.0.0.1", "127.0.0.2", "127.0.0.2"],
+    ]
+  ) {
+    it(`from ${clientHost} has the address ${seenAs} if the guest has ${guestHost}`, () =>
+      new HeldClients().run(async (sim) => {
+        const guest = new GuestMachine(sim.cluster, 1, guestHost);
+        const list = [1n, 2n, 3n].map((sid) => memberLine(sid, false));
+        guest.start(list, { client: { host: guest.host, port: CLIENT_PORT } });
+        await sim.until(() => guest.isJoined);
+        const zk = await sim.at(guest, { host: clientHost });
+        for (const id of ["127.0.0.1", "127.0.0.2", "10.0.4.1", "10.0.1.7"]) {
+          await zk.create(`/${id}`, null, 0, [{ perms: 31, id: { scheme: "ip", id } }]);
+          const results = await Promise.allSettled([zk.get(`/${id}`), zk.set(`/${id}`, "")]);
+          const wanted = id === seenAs ? "fulfilled" : "rejected";
+          assert.deepEqual(results.map(({ status }) => status), [wanted, wanted], id);
+        }
+      }));
+  }
+});

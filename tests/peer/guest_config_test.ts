@@ -71,7 +71,7 @@ describe("the client port of a guest", () => {
     [
       "has TLS if the user needs it",
       [],
-      { client: at("b"), demands: { tls: true } },
+      { client: at("b"), demandsTls: true },
       null,
       at("b"),
       /^$/,
@@ -104,10 +104,6 @@ describe("the client port of a guest", () => {
   it("demands the login that the members demand", () => {
     const lines = ["enforce.auth.enabled=true", "enforce.auth.schemes=digest"];
     assert.equal(configOf(lines, { client: bare }).enforceAuthEnabled, true);
-    assert.throws(
-      () => configOf([], { client: bare, demands: { sasl: true } }),
-      /would not ask for it/,
-    );
   });
 });
 

@@ -6,7 +6,7 @@ import process from "node:process";
 import { clearTimeout, setTimeout } from "node:timers";
 import type { ProcessFamily } from "../../admin/prometheus.ts";
 import { addressText } from "../../base/address.ts";
-import { type Fault, isFault } from "../../base/errors.ts";
+import { Fault, isFault } from "../../base/errors.ts";
 import { hex, type Zxid } from "../../base/ids.ts";
 import type { Config } from "../../config/config.ts";
 import { exitCodeOf, exitWithin } from "../../host/system/process.ts";
@@ -20,6 +20,7 @@ import { hostPorts } from "../../wiring/host_ports.ts";
 import type { CliIo } from "../frame/io.ts";
 import { Log } from "../frame/log.ts";
 import type { LogLevels } from "../../config/log_levels.ts";
+import type { Admission } from "../../observe/admission.ts";
 import type { MetricsKeeper } from "../../observe/metrics_keeper.ts";
 
 /** Joining a healthy ensemble takes well under a second. */
@@ -78,6 +79,7 @@ export class Observation {
     io: CliIo,
     makeView: (context: ViewContext) => View,
     metrics: MetricsKeeper | null = null,
+    admission: Admission | null = null,
   ) {
     this.#config = config;
     this.#io = io;
@@ -94,10 +96,16 @@ export class Observation {
     this.#metrics = metrics;
     const view = makeView({ config, io, log: this.#log, ports, end: (code) => this.#end(code) });
     this.#view = view;
+    const failed = (fault: Fault): void => {
+      this.#log.note("error", "observe", fault.message);
+      this.#end(exitCodeOf(fault));
+    };
     this.#peer = new Peer(config, ports, {
-      failed: (fault) => {
-        this.#log.note("error", "observe", fault.message);
-        this.#end(exitCodeOf(fault));
+      failed,
+      mayJoin: admission === null ? undefined : async (guest, leader, done) => {
+        const answer = await admission.check(guest, leader, ports.note);
+        if (answer instanceof Fault) failed(answer);
+        else done(answer);
       },
       role: (name) => {
         if (name === null) this.#left();

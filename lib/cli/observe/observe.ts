@@ -48,7 +48,8 @@ The log goes to standard error.
 
 Exit codes: 0 asked to stop, or the output was closed; 1 the changes cannot continue, or an
 unexpected error, or --compare was stopped or found a member that differs or cannot be read; 2 wrong
-arguments or configuration; 3 data folder; 5 --compare could not compare all; 10 disk.`,
+arguments or configuration, or --client-port would admit clients that the members refuse; 3 data
+folder; 5 --compare could not compare all; 10 disk.`,
   run,
 });
 
@@ -113,7 +114,7 @@ async function run(options: ObserveOptions, io: CliIo, words: readonly string[])
       throw error;
     });
     if (plan === null) return backup === null ? stoppedCode : 1;
-    const { config, members } = plan;
+    const { config, members, admission } = plan;
     const quiet = options.top && io.isTerminal.stdout ? new QuietIo(io) : null;
     const view = (context: ViewContext): View => {
       const shown = viewOf(options, context, members, quiet);
@@ -132,6 +133,7 @@ async function run(options: ObserveOptions, io: CliIo, words: readonly string[])
       quiet?.io ?? io,
       view,
       metrics,
+      admission,
     );
     return await observation.run(stoppedCode, dataDir !== null);
   } finally {

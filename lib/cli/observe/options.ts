@@ -128,7 +128,7 @@ export const OPTIONS = {
   },
   ask: {
     kind: CLIENT_PORTS,
-    needs: ["top", "compare", "metrics-port"],
+    needs: ["top", "compare", "metrics-port", "client-port"],
     help: "client ports of the members, if the configuration lacks them",
   },
   "read-max": {

@@ -4,6 +4,9 @@
 import { isFault } from "../../base/errors.ts";
 import { splitRoot } from "../../client/root.ts";
 import type { Config } from "../../config/config.ts";
+import { HostNetwork } from "../../host/net/network.ts";
+import { ANONYMOUS_TLS } from "../../host/tls/anonymous.ts";
+import { Admission, admitsAnonymous } from "../../observe/admission.ts";
 import { memberLinesFrom } from "../../observe/member_lines.ts";
 import { Members } from "../../observe/members.ts";
 import { guestConfig, refused, servesOnlyTls } from "../../peer/guest/config.ts";
@@ -63,7 +66,7 @@ export async function planOf(
   options: ObserveOptions,
   dataDir: string,
   io: CliIo,
-): Promise<{ config: Config; members: Members }> {
+): Promise<{ config: Config; members: Members; admission: Admission | null }> {
   const warn = (text: string): void => void io.stderr.write(`warning: ${text}\n`);
   const given = remoteOf(options, io);
   const config = guestConfig({
@@ -73,7 +76,7 @@ export async function planOf(
     isKept: options["data-dir"] !== null,
     client: options["client-port"],
     metrics: options["metrics-port"],
-    demands: { tls: usesTls(given), sasl: given.sasl !== undefined },
+    demandsTls: usesTls(given),
     catchUpMax: options["catch-up"],
     settings: options.set,
     env: io.env,
@@ -91,10 +94,25 @@ export async function planOf(
     client: port ?? config.clientPort ?? USUAL_PORTS.client,
     admin: config.adminPort,
   };
+  const named = options.ask === null ? null : parsePlaces(options.ask, usual);
+  const admission = admitsAnonymous(config)
+    ? new Admission(
+      config,
+      { ...given, tlsNetwork: new HostNetwork(ANONYMOUS_TLS) },
+      {
+        named: named?.map(({ client }) => client) ?? null,
+        servers,
+        isDeclaredOpen: config.effective.some(({ key, value, source }) =>
+          key.name === "enforce.auth.enabled" && value === "false" && source === "--set"
+        ),
+      },
+    )
+    : null;
   return {
     config,
+    admission,
     members: new Members(remote, {
-      named: options.ask === null ? null : parsePlaces(options.ask, usual),
+      named,
       listed: config.membership,
       servers,
       usual,

@@ -46,8 +46,8 @@ export interface GuestOptions {
   /** Where to listen. */
   readonly client?: Address | null;
   readonly metrics?: Address | null;
-  /** What the user needs on the members' client ports. The guest's clients need it as well. */
-  readonly demands?: { readonly tls: boolean; readonly sasl: boolean };
+  /** The user needs TLS on the members' client ports. The guest's clients then need it as well. */
+  readonly demandsTls?: boolean;
   /** `key=value`. */
   readonly settings?: readonly string[];
   readonly env?: ConfigInput["env"];
@@ -62,18 +62,6 @@ export function guestConfig(options: GuestOptions): Config {
   const read = readConfig(options);
   const ports = clientPorts(read, options);
   const hasClients = ports.client !== null || ports.secureClient !== null;
-  const hasLogin = read.requireClientSasl || read.enforceAuthEnabled;
-  if (
-    hasClients && options.demands?.sasl === true && !hasLogin && !isGiven(options, REQUIRE_SASL)
-  ) {
-    throw new Fault(
-      "CONFIG",
-      "you log in to the members with SASL, but --client-port would not ask for it",
-      {
-        hint: `name a member's zoo.cfg, or decide with --set ${REQUIRE_SASL}=true or false`,
-      },
-    );
-  }
   return {
     ...read,
     ...ports,
@@ -145,9 +133,9 @@ export function servesOnlyTls({ membership, clientPort, secureClientPort, tls }:
 }
 
 function clientPorts(read: Config, options: GuestOptions): Pick<Config, "client" | "secureClient"> {
-  const { client: asked = null, demands, warn } = options;
+  const { client: asked = null, demandsTls, warn } = options;
   const given = givenSecurePort(read, options);
-  if (asked !== null && (demands?.tls === true || servesOnlyTls(read))) {
+  if (asked !== null && (demandsTls === true || servesOnlyTls(read))) {
     if (given !== null && given.port !== asked.port) {
       warn?.(`${SET}: secureClientPort is not opened, because --client-port is the port for TLS`);
     }

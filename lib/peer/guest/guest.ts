@@ -9,7 +9,7 @@
 // long, so the guest also searches for a successor of its leader while it pauses, and while that
 // leader is silent.
 
-import { addressText } from "../../base/address.ts";
+import { addressText, isLoopback } from "../../base/address.ts";
 import { ExitCode, Fault } from "../../base/errors.ts";
 import type { Epoch, Sid, Zxid } from "../../base/ids.ts";
 import { type Config, configText, type Membership } from "../../config/config.ts";
@@ -24,13 +24,27 @@ import type { ElectionPorts } from "../links/election.ts";
 import type { MemberHandler } from "../member.ts";
 import { LearnerRole, type LearnerRoleOptions } from "../roles/learner.ts";
 import type { LearnerContext, Role, RoleContext } from "../roles/role.ts";
-import { learnerRoleOptions } from "../settings.ts";
+import { knockAtAny, knockAtElectionPort, type Knocked } from "../self_test/knock.ts";
+import { electionAddresses, learnerRoleOptions } from "../settings.ts";
 import { differences, isWith, misnumbered, toldMembership } from "./answers.ts";
 import { CATCH_UP_MAX, weighGap } from "./gap.ts";
 import { freeSessionByte, GUEST_SID, isGuestId, usesSessionByte } from "./ids.ts";
 import { LeaderTick } from "./leader_tick.ts";
 import { LAG_MAX, Pace, Pauses, PROBE_FOR_CLIENTS_MS, PROBE_MS, RETRY_MIN } from "./pace.ts";
 import { type FoundLeader, LeaderSearch } from "./search.ts";
+
+/** The pause after no member has answered {@link GuestHandler.mayJoin}. */
+const ASK_AGAIN_MS: Millis = 2000;
+
+export interface Clearance {
+  /** The guest's address as a member sees it; null if that member does not tell. */
+  readonly address: string | null;
+}
+
+export interface GuestHandler extends MemberHandler {
+  /** A leader is found. Until `done` gets a clearance, the guest does not join, and asks again. */
+  mayJoin?(guest: Guest, leader: Sid, done: (answer: Clearance | null) => void): void;
+}
 
 /** What a second, short link to the leader needs. */
 export interface SideLink {
@@ -57,8 +71,8 @@ export class Guest implements LearnerContext, Succession {
   readonly current: CurrentRole;
   readonly #context: RoleContext;
   readonly #config: Config;
-  readonly #random: Random;
-  readonly #handler: MemberHandler;
+  readonly #ports: ElectionPorts & { readonly random: Random };
+  readonly #handler: GuestHandler;
   readonly #clock: Clock;
   readonly #search: LeaderSearch;
   readonly #pauses = new Pauses();
@@ -69,6 +83,9 @@ export class Guest implements LearnerContext, Succession {
   #membership: Membership;
   #configText: string;
   #isListChecked = false;
+  #clearance: Clearance | null = null;
+  /** Our end of the latest link to a leader. */
+  #localHost: string | null = null;
   #hasToldOfTick = false;
   /** How many digests were compared at the start; null once the tree is known to be the leader's. */
   #comparedAtStart: number | null = null;
@@ -91,11 +108,11 @@ export class Guest implements LearnerContext, Succession {
     context: RoleContext,
     config: Config,
     ports: ElectionPorts & { readonly random: Random },
-    handler: MemberHandler,
+    handler: GuestHandler,
   ) {
     this.#context = context;
     this.#config = config;
-    this.#random = ports.random;
+    this.#ports = ports;
     this.#handler = handler;
     this.#clock = context.newClock();
     this.#search = new LeaderSearch(config, ports, context.network);
@@ -154,6 +171,12 @@ export class Guest implements LearnerContext, Succession {
     return this.#sessions?.ids ?? null;
   }
 
+  /** The address of this machine as the members see it; null if they are on its loopback. */
+  get outerAddress(): string | null {
+    const address = this.#clearance?.address ?? this.#localHost;
+    return address === null || isLoopback(address) ? null : address;
+  }
+
   /** The gauges of an observer (operations.md 4.2). */
   gauges(): [string, number | bigint | string][] {
     const voters = [...this.#membership.members.values()].filter((m) => m.role === "participant");
@@ -162,6 +185,14 @@ export class Guest implements LearnerContext, Succession {
       ["quorum_size", voters.length],
       ["observer_master_id", this.leader ?? -1n],
     ];
+  }
+
+  /** Tries a member's election port. A zkpeer answers with facts about itself. */
+  knock(sid: Sid, done: (result: Knocked) => void): void {
+    const { network, sasl = null, newClock } = this.#ports;
+    const addresses = electionAddresses(this.#membership, sid);
+    const within = this.#config.electionConnectTimeoutMs;
+    knockAtAny(knockAtElectionPort, { network, sasl, newClock }, addresses, within, done);
   }
 
   /** Leaves the leader at once, and looks for one again. */
@@ -301,6 +332,15 @@ export class Guest implements LearnerContext, Succession {
     const { replica } = this.#context;
     if (leader.membership !== null) this.#learn(leader.membership, leader.answer.config ?? "");
     if (this.#context.isStopped) return;
+    if (this.#clearance === null && this.#handler.mayJoin !== undefined) {
+      return this.#handler.mayJoin(this, leader.sid, (clearance) => {
+        if (this.#context.isStopped) return;
+        this.#clearance = clearance;
+        if (clearance === null) this.#after(ASK_AGAIN_MS, () => this.#look());
+        else if (this.#isReady()) this.#found(leader);
+        else this.#look();
+      });
+    }
     const isPutBack = leader.epoch !== null && leader.epoch < this.#epochs.accepted;
     // A leader without a txn sends no snapshot, not even to a learner that asks for one.
     const mayBeEmpty = replica.needsSnapshot && leader.answer.zxid <= 0n && this.#wasRefused;
@@ -392,6 +432,7 @@ export class Guest implements LearnerContext, Succession {
   }
 
   #visit(leader: FoundLeader, address: Address, link: Link): void {
+    this.#localHost = link.local.host;
     const began = this.#clock.now().mono;
     const pace = new Pace(began, this.#syncMaxMs);
     const leaderTick = new LeaderTick();
@@ -490,7 +531,7 @@ export class Guest implements LearnerContext, Succession {
   #chooseSessionIds(): void {
     if (this.#sessions !== null || !this.#servesClients) return;
     const sessions = this.#context.replica.tree.sessions.keys();
-    const byte = freeSessionByte(this.#membership, sessions, this.#random);
+    const byte = freeSessionByte(this.#membership, sessions, this.#ports.random);
     if (byte === null) {
       const text = "the ensemble leaves no id below 255 for the sessions of this observer";
       return this.#context.fatal(new Fault("CONFIG", text, { hint: "observe without clients" }));

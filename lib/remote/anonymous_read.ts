@@ -1,0 +1,83 @@
+// Finds out what a member's client port does with a client that has no login and no certificate.
+// A closed connection is not a refusal, because a member also closes it during an election.
+
+import { type Silence, TOO_SLOW } from "../admin/silence.ts";
+import { ZkError } from "../client/client.ts";
+import { lossText } from "../client/session_link.ts";
+import type { Address, Millis, Network } from "../ports.ts";
+import { ErrorCode } from "../txn/opcodes.ts";
+import { clientOf, type Remote } from "./remote.ts";
+import { withTlsCause } from "./tls_mismatch.ts";
+import { exchange } from "./words.ts";
+
+const ANSWER_MS: Millis = 5000;
+/** Older releases close the connection at `whoAmI`, and log a warning. */
+const LACKS_WHO_AM_I = /^Zookeeper version: 3\.[0-6]\./;
+
+export interface AnonymousPorts extends Pick<Remote, "plainNetwork" | "newClock" | "random"> {
+  /** Speaks TLS without a certificate. */
+  readonly tlsNetwork: Network;
+}
+
+export type Reception =
+  /** `address`: ours, as the member sees it; null if it does not tell. */
+  | { readonly state: "admitted"; readonly address: string | null }
+  | { readonly state: "needs-login" }
+  | { readonly state: "needs-certificate" }
+  | Silence;
+
+/** Tries one read, with TLS if the port takes nothing else. */
+export async function readAnonymously(
+  { plainNetwork, tlsNetwork, newClock, random }: AnonymousPorts,
+  port: Address,
+): Promise<Reception> {
+  const plain = { network: plainNetwork, plainNetwork, newClock, random };
+  const first = await read(plain, port);
+  if (!("why" in first)) return first;
+  const cause = await withTlsCause(plain, port, first, ANSWER_MS);
+  if (cause.state !== "needs-tls") return cause;
+  const secure = { ...plain, network: tlsNetwork };
+  const second = await read(secure, port);
+  if (second.state !== "closed") return second;
+  // A member without a leader still answers this word.
+  const { bytes, trouble } = await exchange(secure, port, "srvr", ANSWER_MS);
+  const isCut = bytes.length === 0 && (trouble === null || trouble.state === "closed");
+  return isCut ? { state: "needs-certificate" } : second;
+}
+
+async function read(remote: Remote, port: Address): Promise<Reception> {
+  let silence = TOO_SLOW;
+  const zk = clientOf(remote, {
+    servers: [port],
+    onLost: (why, fault) => {
+      const isDown = why === "unreachable" && fault?.detail.isHandshake !== true;
+      if (why !== "silent") {
+        silence = { state: isDown ? "unreachable" : "closed", why: lossText(why, fault) };
+      }
+      zk.abandon();
+    },
+  });
+  const clock = remote.newClock();
+  clock.wakeAt(clock.now().mono + ANSWER_MS, () => zk.abandon());
+  try {
+    const code = await zk.exists("/").then(() => ErrorCode.OK, codeOf);
+    const needsLogin = code === ErrorCode.SESSIONCLOSEDREQUIRESASLAUTH;
+    // An ACL on the root refuses the same clients at every server, because it is part of the tree.
+    if (!needsLogin && code !== ErrorCode.OK && code !== ErrorCode.NOAUTH) return silence;
+    const srvr = new TextDecoder().decode((await exchange(remote, port, "srvr", ANSWER_MS)).bytes);
+    if (/^Mode: standalone$/m.test(srvr)) {
+      return { state: "foreign", why: "a standalone server answers there" };
+    }
+    if (needsLogin) return { state: "needs-login" };
+    const ids = LACKS_WHO_AM_I.test(srvr) ? [] : await zk.whoAmI().catch(() => []);
+    return { state: "admitted", address: ids.find(({ scheme }) => scheme === "ip")?.user ?? null };
+  } finally {
+    await zk.close();
+    clock.wakeAt(null, () => {});
+  }
+}
+
+function codeOf(error: unknown): number {
+  if (!(error instanceof ZkError)) throw error;
+  return error.code;
+}
