@@ -45,27 +45,21 @@ export async function withOutlooks<Row extends SeenMember & { readonly probe: Pr
 
 /** The outlook is null if the server keeps answering without one. */
 export async function outlookOf(probe: Probe, ageMs: Millis | null): Promise<Partial<SeenMember>> {
-  // A server also answers without it if the word has arrived before the rest of the request.
-  for (let tries = 0; tries < 3; tries++) {
-    const answer = await askFor(probe, ageMs);
-    if (typeof answer !== "string" || !/^Mode: /m.test(answer)) return { outlook: UNTOLD };
-    const outlook = outlookIn(answer);
-    if (outlook !== null) {
-      return {
-        outlook,
-        tree: treeMarkIn(answer),
-        processMark: processMarkIn(answer),
-        lost: lostMarksIn(answer),
-      };
-    }
-  }
-  return { outlook: null };
+  const answer = await askFor(probe, ageMs);
+  if (!/^Mode: /m.test(answer)) return { outlook: UNTOLD };
+  const outlook = outlookIn(answer);
+  if (outlook === null) return { outlook };
+  return {
+    outlook,
+    tree: treeMarkIn(answer),
+    processMark: processMarkIn(answer),
+    lost: lostMarksIn(answer),
+  };
 }
 
 /** This may explain why a member does not serve. It does not say whether it is a zkpeer. */
 async function askOutsider(probe: Probe): Promise<Partial<SeenMember>> {
-  const answer = await askFor(probe, null);
-  const text = typeof answer === "string" ? answer : "";
+  const text = await askFor(probe, null);
   const outlook = outlookIn(text);
   return {
     outlook: outlook && { ...outlook, doubts: [] },
@@ -74,5 +68,14 @@ async function askOutsider(probe: Probe): Promise<Partial<SeenMember>> {
   };
 }
 
-const askFor = (probe: Probe, ageMs: Millis | null): ReturnType<Probe["ask"]> =>
-  probe.ask(outlookRequest(ageMs), undefined, { ...probe.place, admin: null });
+/** The text is empty if no answer came. */
+async function askFor(probe: Probe, ageMs: Millis | null): Promise<string> {
+  for (let tries = 1;; tries++) {
+    const place = { ...probe.place, admin: null };
+    const answer = await probe.ask(outlookRequest(ageMs), undefined, place);
+    if (typeof answer !== "string" && answer.state !== "looking") return "";
+    const text = typeof answer === "string" ? answer : "";
+    // A server also answers without its outlook if the word has arrived before the rest.
+    if (tries === 3 || outlookIn(text) !== null) return text;
+  }
+}
