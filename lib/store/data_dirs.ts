@@ -69,7 +69,8 @@ function openDir(disk: FolderDisk, dir: string, mayCreate: boolean): void {
   if (names === null && !mayCreate) {
     throw new Fault("DATA_DIR", "Missing data directory", {
       where: dir,
-      hint: "create it, or set zookeeper.datadir.autocreate=true",
+      hint: "mount its volume or create it; zookeeper.datadir.autocreate=true creates it, " +
+        "and so starts without the data of a volume that is not mounted",
     });
   }
   if (!disk.isWritable(dir)) {

@@ -90,6 +90,7 @@ export function refuseHole({ file, end }: OddEnd, firstMismatch: Zxid | null): n
     where: `${file.path} is cut short at byte ${end.at}`,
     firstMismatch: firstMismatch === null ? null : hex(firstMismatch),
     hint: "in an ensemble move the data folder away and let the server copy from the leader; " +
-      "alone, restore the file. zookeeper.test.allowDiscontinuousProposals=true starts in spite of it",
+      "alone, restore the file. zookeeper.test.allowDiscontinuousProposals=true starts " +
+      "without those transactions",
   });
 }

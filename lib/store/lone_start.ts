@@ -47,8 +47,10 @@ export function refuseMembersData(
     "and its writes would split the ensemble";
   throw new Fault("CONFIG", claim, {
     where: dirs.snapshots,
-    hint: "start it with the member's zoo.cfg. If this folder will never be a member's again, " +
-      `remove its files currentEpoch and ${MARK}`,
+    hint: "start it with the member's zoo.cfg. To shrink the ensemble to this server, keep only " +
+      "its own server.N line and set standaloneEnabled=false: writes that only the other members " +
+      "have are then lost, and those must not run again on their data. " +
+      `If this directory will never be a member's again, remove its files currentEpoch and ${MARK}`,
   });
 }
 

@@ -413,8 +413,9 @@ const noSnapshot = (dirs: DataDirs): Fault =>
   new Fault("CORRUPT", "No snapshot found, but there are log entries", {
     where: dirs.snapshots,
     hint: "restore the snapshots; for data of a 3.4 server that never had one, " +
-      "set zookeeper.snapshot.trust.empty=true for the first start. A member that has lost its " +
-      "dataDir copies from the leader if you move the logs away",
+      "set zookeeper.snapshot.trust.empty=true for the first start, which loses the data of " +
+      "any snapshot that there was. A member that has lost its dataDir " +
+      "copies from the leader if you move the logs away",
   });
 
 function decode(record: LogRecord, file: DataFile | null): Txn {

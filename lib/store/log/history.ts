@@ -121,7 +121,7 @@ export class LogHistory {
       zxidBefore: hex(this.#last),
       hint: "transactions are missing or two histories are mixed; restore the files of this " +
         "folder, or in an ensemble move it away and let the server copy from the leader. " +
-        "zookeeper.test.allowDiscontinuousProposals=true starts in spite of it",
+        "zookeeper.test.allowDiscontinuousProposals=true starts with a tree that may be wrong",
     });
   }
 
