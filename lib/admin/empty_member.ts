@@ -1,54 +1,71 @@
-// What a member that began without data tells about that: for whom it waits, or whose writes may be
-// missing (peer/empty_voter.ts). A zkpeer sends it with its outlook, as a line of text that earlier
-// releases ignore.
+// What a member that may have forgotten writes tells about that: for what it waits, or whose writes
+// may be missing (peer/empty_voter.ts). A zkpeer sends it with its outlook, as a line of text that
+// earlier releases ignore.
 
 import type { Sid } from "../base/ids.ts";
 
-export type EmptyStart =
-  /** It does not vote before these voters are there. Without any, it needs the file `initialize`. */
-  | { readonly state: "waits"; readonly sids: readonly Sid[] }
-  /** It has helped to elect a leader, although these voters were a quorum and none gave its data. */
-  | { readonly state: "voted"; readonly sids: readonly Sid[] }
-  /** It is no new member, and these voters were a quorum without logs. Nobody has accepted that. */
-  | { readonly state: "lost"; readonly sids: readonly Sid[] };
+export interface EmptyStart {
+  readonly state:
+    /** It has nothing, and does not vote before these voters are there, or an operator allows it. */
+    | "waits"
+    /** The same, but it has data, and lacks logs. */
+    | "lacks"
+    /** These voters lack logs, and a write may be in those alone. */
+    | "logs"
+    /** An operator has allowed it to vote, but this voter has more data, and still waits. */
+    | "yields"
+    /** It has helped to elect a leader, although these voters were a quorum without their data. */
+    | "voted";
+  readonly sids: readonly Sid[];
+}
 
-/** `who` is the member's name. Its folder `dataDir` is known only on the member itself. */
+/** `who` is the member's name. Its directory `dataDir` is known only on the member itself. */
 export function emptyStartText(
   { state, sids }: EmptyStart,
   who: string,
   dataDir?: string,
 ): { readonly reason: string; readonly advice: string } {
-  const inDataDir = (name: string): string =>
-    dataDir === undefined ? `${name} in its dataDir` : `${dataDir.replace(/\/$/, "")}/${name}`;
-  const file = inDataDir("initialize");
+  const file = dataDir === undefined
+    ? "initialize in its dataDir"
+    : `${dataDir.replace(/\/$/, "")}/initialize`;
   const members = `member${sids.length === 1 ? "" : "s"} ${sids.join(", ")}`;
-  if (state === "lost") {
-    return {
-      reason: `acknowledged writes may be missing: ${who} began without its transaction logs, ` +
-        `and a write that only ${members} had is lost`,
-      advice:
-        "check the data of your applications, and restore what is missing, from a backup or " +
-        "from the old logs (docs/recover/lost_disk.md). " +
-        `Then accept the loss on ${who}: remove the file ${inDataDir("version-2/lost-logs")}`,
-    };
-  }
+  const goOn = (when: string, risk: string): string =>
+    `If ${when}, ${who} can go on, and ${risk}: either set db.autocreate=true until the ensemble ` +
+    `serves (while it is set, a lost disk can lose writes), or create the file ${file}`;
   if (state === "voted") {
     return {
-      reason: `acknowledged writes may be missing: ${who} has voted without data, and a write ` +
-        `that only ${members} had is lost`,
+      reason: `acknowledged writes may be missing: ${who} has voted without having all its data, ` +
+        `and a write that only ${members} had is lost`,
       advice: "if these members are not new, check the data of your applications",
+    };
+  }
+  if (state === "logs") {
+    return {
+      reason: `${who} does not vote: ${members} ${sids.length === 1 ? "lacks" : "lack"} ` +
+        "transaction logs, which may have the only copies of acknowledged writes",
+      advice: `stop ${members}, mount the volume of dataLogDir or put the logs back, and start ` +
+        `again. ${goOn("the logs are gone for good", "the writes in them are lost")}`,
+    };
+  }
+  if (state === "yields") {
+    return {
+      reason: `${who} does not vote, because ${members} has more data, and still waits`,
+      advice: `create the file initialize in the dataDir of ${members} too`,
     };
   }
   if (sids.length === 0) {
     return {
       reason: `${who} waits: no member has data, and db.autocreate=false forbids an empty start`,
-      advice: `if this ensemble is new, create the file ${file}`,
+      advice: "mount the volumes. " + goOn("the ensemble is new", "serves an empty tree"),
     };
   }
+  const [has, when] = state === "waits"
+    ? ["has no data", "the ensemble is new or that data is gone for good"]
+    : ["lacks transaction logs", "that data is gone for good"];
   return {
-    reason: `${who} has no data, and does not vote before it hears ${members}`,
+    reason: `${who} ${has}, and does not vote before it hears ${members}`,
     advice: `start ${members} with the same server.N lines, and open the ports between members. ` +
-      `If that data is gone for good, or the ensemble is new, let ${who} go on without it: create the file ${file}`,
+      goOn(when, `writes that only ${members} had are lost`),
   };
 }
 
@@ -57,7 +74,9 @@ export const emptyStartLine = (start: EmptyStart | null): string =>
 
 /** Null if the text has no such line. */
 export function emptyStartIn(text: string): EmptyStart | null {
-  const found = /^Empty: (waits|voted|lost) members=((?:\d{1,19},)*\d{1,19})?$/m.exec(text);
+  const found = /^Empty: (waits|lacks|logs|yields|voted) members=((?:\d{1,19},)*\d{1,19})?$/m.exec(
+    text,
+  );
   if (found === null) return null;
   const state = found[1] as EmptyStart["state"];
   return { state, sids: found[2]?.split(",").map(BigInt) ?? [] };

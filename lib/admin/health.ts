@@ -13,7 +13,7 @@ import { differingMembers } from "./different_data.ts";
 import { emptyStartText } from "./empty_member.ts";
 import { gaugeOf } from "./facts.ts";
 import { lateMembers } from "./lateness.ts";
-import { lostLogs, provenLosses } from "./losses.ts";
+import { provenLosses } from "./losses.ts";
 import { flawFindings, notChecked, whyNoSuccession } from "./next_election.ts";
 import { type FlawCode, isGrave } from "./outlook.ts";
 import {
@@ -43,7 +43,6 @@ export interface Finding {
     | "two-leaders"
     | "wrong-id"
     | "data-lost"
-    | "logs-lost"
     | "digests-differ"
     | "memberships-differ"
     | "addresses-differ"
@@ -87,7 +86,6 @@ const CHECKS = [
   ids,
   quorum,
   provenLosses,
-  lostLogs,
   digests,
   memberships,
   outdated,
@@ -347,11 +345,11 @@ function* absent(sight: Sight): Iterable<Finding> {
   const areLinked = (linksOfLeader(members) ?? 0) >=
     withRole(members, "follower", "observer").length + outside.length;
   for (const member of members.filter((one) => !isUnasked(one) && !misnamed.includes(one))) {
+    const start = member.processMark?.emptyStart ?? null;
     if (member.facts.state !== "serving" && isSilent(member.facts)) {
       yield { code: "member-down", members: [member], ...silenceText(member, member.facts) };
-    } else if (member.processMark?.emptyStart?.state === "waits") {
-      const text = emptyStartText(member.processMark.emptyStart, nameOf(member));
-      yield { code: "member-waits", members: [member], ...text };
+    } else if (start !== null && start.state !== "voted") {
+      yield { code: "member-waits", members: [member], ...emptyStartText(start, nameOf(member)) };
     } else if (outside.includes(member) && areLinked) {
       yield {
         code: "member-syncing",

@@ -21,10 +21,6 @@ interface LossFinding {
   readonly command: string;
 }
 
-interface LostLogsFinding extends Pick<LossFinding, "members" | "reason" | "advice"> {
-  readonly code: "logs-lost";
-}
-
 export function provenLosses(sight: Sight): LossFinding[] {
   return lostIn(sight).filter(({ mark }) => mark.isProven).map(({ member, mark, command }) => ({
     code: "data-lost",
@@ -35,15 +31,6 @@ export function provenLosses(sight: Sight): LossFinding[] {
       `into the ensemble, run on the machine of ${nameOf(member)}: ${command}`,
     command,
   }));
-}
-
-/** A quorum has begun without its logs. Each member that knows it says so until it is accepted. */
-export function lostLogs({ members }: Sight): LostLogsFinding[] {
-  return members.flatMap((member) => {
-    const start = member.processMark?.emptyStart;
-    if (start?.state !== "lost") return [];
-    return [{ code: "logs-lost", members: [member], ...emptyStartText(start, nameOf(member)) }];
-  });
 }
 
 export function doubtedLosses(sight: Sight): Note[] {

@@ -22,6 +22,8 @@ export class Emptiness {
   /** The one beside the logs comes first, and is written first. None with a single folder. */
   readonly #pair: readonly string[];
   #isEmpty = false;
+  #lacksLogs = false;
+  #hasHole = false;
   #isPaired = false;
 
   constructor(disk: Disk, ask: Ask, { dataDir, dataLogDir, waitsWhenEmpty }: StoreOptions) {
@@ -35,6 +37,16 @@ export class Emptiness {
 
   get isEmpty(): boolean {
     return this.#isEmpty;
+  }
+
+  /** It is empty, but its files show that it has had data. So its logs may still be somewhere. */
+  get lacksLogs(): boolean {
+    return this.#isEmpty && this.#lacksLogs;
+  }
+
+  /** Txns are missing in the middle of its history. */
+  get hasHole(): boolean {
+    return this.#isEmpty && this.#hasHole;
   }
 
   /** The files of the pair, in the order of writing; none before both were written. */
@@ -60,9 +72,11 @@ export class Emptiness {
 
   /**
    * The folders were read. `hasData`: they have a snapshot. `isBehind`: they have less than their
-   * mark says. Uses up the file `initialize`.
+   * mark says; `hasHole`: also before their last txn. Uses up the file `initialize`.
    */
-  recovered(hasData: boolean, note: StorePorts["note"], isBehind = false): void {
+  recovered(hasData: boolean, note: StorePorts["note"], isBehind = false, hasHole = false): void {
+    this.#lacksLogs = hasData || isBehind;
+    this.#hasHole = hasHole;
     if (this.isInitialized) this.#isEmpty = false;
     else this.#isEmpty ||= this.#waits && (!hasData || isBehind || this.#areLogsLost);
     if (this.#isEmpty && hasData && this.#areLogsLost) {
@@ -81,8 +95,7 @@ export class Emptiness {
   end(): void {
     if (!this.#isEmpty) return;
     this.#isEmpty = false;
-    this.#writePair(this.#pair);
-    this.removeInitialize(() => {});
+    this.#writePair(this.#pair, () => this.removeInitialize(() => {}));
   }
 
   /** On a member with data, that file would allow a vote after the next loss of the data. */
@@ -97,10 +110,14 @@ export class Emptiness {
   }
 
   /** If this fails, the next start writes them. */
-  #writePair([first, ...rest]: readonly string[]): void {
-    if (first === undefined) return void (this.#isPaired = true);
+  #writePair([first, ...rest]: readonly string[], done: () => void): void {
+    if (first === undefined) {
+      this.#isPaired = true;
+      return done();
+    }
     this.#ask("replaceNow", [first, NOTHING], (fault) => {
-      if (fault === undefined) this.#writePair(rest);
+      if (fault === undefined) this.#writePair(rest, done);
+      else done();
     });
   }
 

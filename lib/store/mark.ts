@@ -70,6 +70,11 @@ export function shortfall(mark: Mark | null, { lastZxid, lacks }: Found): string
   return lost === undefined ? null : `transaction logs are missing: none has zxid ${hex(lost)}`;
 }
 
+/** Whether a txn that the mark names is missing, although later ones are there. */
+export const hasHole = (mark: Mark | null, { lastZxid, lacks }: Found): boolean =>
+  mark !== null &&
+  [...mark.earlier, mark.zxid].some((zxid) => zxid < (lastZxid ?? 0n) && lacks(zxid));
+
 /** Only a member must have that file, and it reports a damaged one itself. */
 function currentEpochIn(disk: ReadingDisk, dir: string): Epoch {
   const epoch = orFault(() => readEpoch(disk, join(dir, "currentEpoch")));

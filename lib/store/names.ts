@@ -84,6 +84,12 @@ function isOriginalAmong(files: readonly DataFile[]): (file: DataFile) => boolea
   };
 }
 
+/** Whether Java takes this name for that of a snapshot, although no server writes it. */
+export function isCopyOfSnapshot(name: string): boolean {
+  const file = { path: name, name, zxid: zxidOfName(name, SNAPSHOT) };
+  return file.zxid !== -1n && !isOriginalAmong([file])(file);
+}
+
 /** Whatever leaves the history must take its copies along, or a Java server would read them. */
 export function filesAndCopiesOf(disk: Lister, dir: string, prefix: string): DataFile[] {
   const files: DataFile[] = [];

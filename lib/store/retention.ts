@@ -1,22 +1,13 @@
 // Decides when a snapshot is due (storage.md 6.2), and which files are no longer needed (10). Must
 // agree with SyncRequestProcessor.shouldSnapshot, PurgeTxnLog and DatadirCleanupManager, except
-// that we keep files whose names cannot be parsed; Java deletes them.
+// that we keep copies of snapshots, and files whose names cannot be parsed; Java deletes them.
 
 import { type Fault, isFault } from "../base/errors.ts";
 import { hex, minOf, type Zxid } from "../base/ids.ts";
 import type { Disk, Millis, Random, Trace } from "../ports.ts";
 import { type Ask, askNow, sizeOfAll } from "./asking.ts";
 import type { DataDirs } from "./data_dirs.ts";
-import { beforeLoss } from "./lost_logs.ts";
-import {
-  copiesOf,
-  type DataFile,
-  filesAndCopiesOf,
-  filesFrom,
-  filesOf,
-  LOG,
-  SNAPSHOT,
-} from "./names.ts";
+import { copiesOf, type DataFile, filesFrom, filesOf, LOG, SNAPSHOT } from "./names.ts";
 import { ReadAhead } from "./read_ahead.ts";
 import type { ReadingDisk } from "./reading_disk.ts";
 import { removableFiles } from "./set_aside.ts";
@@ -156,15 +147,14 @@ function filesBefore(
   const limit = neededFrom === null
     ? oldest.zxid
     : minOf(oldest.zxid, filesFrom(logs, neededFrom)[0]?.zxid ?? neededFrom);
-  const isKept = beforeLoss(disk, dirs.snapshots);
+  // A copy of a log goes with its original, because a Java leader would send a learner its txns,
+  // and then those after the gap.
   return [
     ...removableFiles(disk, dirs).filter(({ zxid }) => zxid < limit),
     ...[...copiesOf(disk, dirs.logs, LOG), ...logs].filter(({ zxid }) =>
       zxid < limit && !needed.has(zxid)
     ),
-    ...filesAndCopiesOf(disk, dirs.snapshots, SNAPSHOT).filter(({ zxid }) =>
-      zxid < limit && !isKept(zxid)
-    ),
+    ...filesOf(disk, dirs.snapshots, SNAPSHOT).filter(({ zxid }) => zxid < limit),
   ];
 }
 

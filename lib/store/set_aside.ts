@@ -11,13 +11,13 @@ import { maxOf, type Zxid } from "../base/ids.ts";
 import type { Disk, Done } from "../ports.ts";
 import type { ReadingDisk } from "./reading_disk.ts";
 import type { DataDirs } from "./data_dirs.ts";
-import { beforeLoss } from "./lost_logs.ts";
 import {
   type DataFile,
   filesAndCopiesOf,
   filesFrom,
   filesOf,
   hexOf,
+  isCopyOfSnapshot,
   join,
   LOG,
   SNAPSHOT,
@@ -105,13 +105,11 @@ export function replacedFiles(disk: ReadingDisk, dirs: DataDirs): DataFile[] {
   ).filter(({ zxid }) => zxid !== -1n);
 }
 
-/** Those of them that may be removed at some time. */
-export function removableFiles(disk: ReadingDisk, dirs: DataDirs): DataFile[] {
-  const isKept = beforeLoss(disk, dirs.snapshots);
-  return replacedFiles(disk, dirs).filter(({ name }) =>
-    !isKept(ownZxid(name.slice(name.indexOf(".") + 1)))
+/** Those of them that may be removed at some time. A copy of a snapshot is an operator's file. */
+export const removableFiles = (disk: ReadingDisk, dirs: DataDirs): DataFile[] =>
+  replacedFiles(disk, dirs).filter(({ name }) =>
+    !isCopyOfSnapshot(name.slice(name.indexOf(".") + 1))
   );
-}
 
 const ownZxid = (name: string): Zxid => maxOf(zxidOfName(name, LOG), zxidOfName(name, SNAPSHOT));
 

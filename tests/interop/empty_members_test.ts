@@ -1,12 +1,16 @@
 // A zkpeer on an empty disk beside real Java members (quorum.md 9.5).
 
 import assert from "node:assert/strict";
-import { mkdirSync, readdirSync, rmSync, writeFileSync } from "node:fs";
+import { mkdirSync, mkdtempSync, readdirSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { describe, it } from "node:test";
+import { after, before, describe, it } from "node:test";
+import { LAST_RELEASE, unpackLastRelease } from "../support/last_release.ts";
 import { rows } from "../support/rows.ts";
 import { javaUnavailable, SUPPORTED_RELEASES } from "../support/servers/java_dist.ts";
 import { MixedEnsemble, OURS } from "../support/servers/mixed_ensemble.ts";
+import { runCommand } from "../support/servers/run_command.ts";
+import { zkpeerCommand } from "../support/servers/zkpeer.ts";
 import { secure } from "../support/servers/secured.ts";
 import { statusWith, WITHOUT_FLUSHES } from "../support/status.ts";
 import { lineWith, Samples } from "../support/samples.ts";
@@ -60,6 +64,14 @@ async function loseSecondCopy(mixed) {
   await mixed.start(2, 3);
   await logs(mixed, 2, "this server has no data, and does not vote before it hears member 1 ");
   assert.equal((await mixed.roles()).size, 0);
+}
+
+/** Takes the logs of a stopped member away. Returns the function that brings them back. */
+function takeLogs(mixed, sid) {
+  const [dir, away] = [mixed.versionDir(sid), mixed.seat(sid).dir];
+  const names = readdirSync(dir).filter((name) => name.startsWith("log."));
+  for (const name of names) renameSync(join(dir, name), join(away, name));
+  return () => names.forEach((name) => renameSync(join(away, name), join(dir, name)));
 }
 
 /** Member 1 stands alone and has /a, until the two others have started empty. */
@@ -118,6 +130,20 @@ for (const java of rows(SUPPORTED_RELEASES, ["3.4.14", "3.9.6"])) {
         }));
     }
 
+    it("that lacks its logs heals by itself, and no Java member takes its abstention for a vote", () =>
+      withEnsemble([java, java, OURS], async (mixed) => {
+        await mixed.startAll();
+        await mixed.align("/a");
+        await mixed.stop(3);
+        await mixed.kill(1, 2);
+        takeLogs(mixed, 3);
+        await mixed.start(3, 1);
+        await logs(mixed, 3, "lacks transaction logs, and does not vote before it hears member 2 ");
+        assert.equal((await mixed.roles()).size, 0);
+        await mixed.start(2);
+        await assertAllHave(mixed, ["a"]);
+      }, { settings: {} }));
+
     it("two of them wait for the standalone server that they join, and then elect it", () =>
       withEnsemble([java, OURS, OURS], (mixed) => grow(mixed, [])));
   });
@@ -174,22 +200,78 @@ it("status names the awaited member, and the file that ends the wait without a r
     page.assertAllCompared();
   }));
 
-it("status is degraded after all members have lost their logs, until each record is removed", () =>
+it("members that all lack their logs say so, and have all data when the logs are back", () =>
   withEnsemble([OURS, OURS, OURS], async (mixed) => {
-    const isLoss = ({ code }) => code === "logs-lost";
+    const page = new Samples("docs/recover/lost_logs.md");
     await mixed.startAll();
     await mixed.align("/a");
     await mixed.stop(...mixed.sids);
-    for (const dir of mixed.sids.map((sid) => mixed.versionDir(sid))) {
-      for (const name of readdirSync(dir)) if (name.startsWith("log.")) rmSync(join(dir, name));
-    }
+    const mounts = mixed.sids.map((sid) => takeLogs(mixed, sid));
     await mixed.start(...mixed.sids);
-    await assertAllHave(mixed, []);
-    const { verdict, findings } = await statusWith(mixed, ({ findings }) => findings.some(isLoss));
-    assert.equal(verdict, "degraded");
-    for (const { advice } of findings.filter(isLoss)) {
-      const [, sid, file] = /member (\d).*: remove the file (\S+) in its dataDir$/.exec(advice);
-      rmSync(join(mixed.seat(Number(sid)).dataDir, file));
-    }
-    await statusWith(mixed, ({ findings }) => !findings.some(isLoss));
+    await logs(mixed, 1, "members 1, 2, 3 lack transaction logs");
+    page.sample("does not vote", "WARN").assertShows(
+      lineWith(mixed.server(1).log(), "members 1, 2, 3 lack"),
+      { names: { [mixed.seat(1).dataDir]: "/var/lib/zookeeper" } },
+    );
+    const waits = ({ findings }) => findings.filter(({ code }) => code === "member-waits");
+    assert.equal((await statusWith(mixed, (status) => waits(status).length === 3)).verdict, "down");
+    await mixed.stop(...mixed.sids);
+    for (const mount of mounts) mount();
+    await mixed.start(...mixed.sids);
+    await assertAllHave(mixed, ["a"]);
+    page.assertAllCompared();
   }, { settings: {} }));
+
+it("three replicas become one with the setting that the refusal names", () =>
+  withEnsemble([OURS, OURS, OURS], async (mixed) => {
+    await mixed.startAll();
+    await mixed.align("/a");
+    await mixed.stop(...mixed.sids);
+    const { dir, host, quorumPort, electionPort } = mixed.seat(1);
+    const line = `server.1=${host}:${quorumPort}:${electionPort}`;
+    configure(mixed, 1, [line]);
+    const { code, said } = await runCommand([...zkpeerCommand(), "serve", join(dir, "zoo.cfg")]);
+    assert.equal(code, 2, said);
+    configure(mixed, 1, [
+      line,
+      /its own server.N line and set (\S+): writes .* lost/.exec(said)[1],
+    ]);
+    await mixed.start(1);
+    await assertAllHave(mixed, ["a"]);
+  }, { settings: {} }));
+
+describe(`beside zkpeer ${LAST_RELEASE.version}`, () => {
+  const old = mkdtempSync(join(tmpdir(), "zkpeer-released-"));
+  before(() => unpackLastRelease(old));
+  after(() => rmSync(old, { recursive: true }));
+
+  it("a first start ends, lost disks heal, and its empty members spare the data of a restored one", () => {
+    const launch = {};
+    return withEnsemble([OURS, OURS, OURS], async (mixed) => {
+      const start = async (...sids) => {
+        for (const sid of sids) {
+          launch.checkout = sid === 1 ? undefined : old;
+          await mixed.start(sid);
+        }
+      };
+      await start(1, 2, 3);
+      await mixed.serving();
+      await mixed.align("/a");
+      for (const emptied of [1, 2]) {
+        await mixed.kill(1, 2, 3);
+        mixed.wipe(emptied);
+        await start(1, 2, 3);
+        await assertAllHave(mixed, ["a"]);
+      }
+
+      await mixed.stop(1);
+      await mixed.kill(2, 3);
+      for (const sid of [2, 3]) mixed.wipe(sid);
+      takeLogs(mixed, 1); // Its snapshot has /a.
+      await start(1, 2, 3);
+      for (const sid of [2, 3]) await logs(mixed, sid, "does not vote before it hears member 1 ");
+      writeFileSync(join(mixed.seat(1).dataDir, "initialize"), "");
+      await assertAllHave(mixed, ["a"]);
+    }, { settings: {}, launch });
+  });
+});

@@ -1,4 +1,4 @@
-// What a member without data tells, records and looks for (quorum.md 9.5), without an election.
+// What a member without data tells and looks for (quorum.md 9.5), without an election.
 // empty_voter_test.ts has whole ensembles.
 
 import assert from "node:assert/strict";
@@ -15,27 +15,30 @@ class Member {
   clock = new ManualClock();
   notes = [];
   floors = [];
-  recorded = [];
+  rounds = 0;
   /** The looks for the file `initialize` that the disk has not answered. */
   looks = [];
 
-  constructor(zxids, { accepted = 0n, current = 0n, dbAutocreate = true, ...state } = {}) {
+  constructor(
+    zxids,
+    { accepted = 0n, current = 0n, lastZxid = 0n, dbAutocreate = true, files, ...state } = {},
+  ) {
     Object.assign(this, { isVoter: true, abstains: true }, state);
     const ports = {
       newClock: () => this.clock,
       note: (level, area, text, facts) => this.notes.push({ level, area, text, ...facts }),
-      emptiness: { lookForInitialize: (done) => this.looks.push(done) },
-      lostLogs: { record: (sids, epoch) => this.recorded.push(`${sids} in epoch ${epoch}`) },
+      emptiness: { lookForInitialize: (done) => this.looks.push(done), ...files },
     };
     const electorate = { sid: 1n, voters: new Set([1n, 2n, 3n]), weightOf: () => 1n };
     this.voter = new EmptyVoter(
       ports,
       { dbAutocreate, dataDir: "/data" },
-      { accepted, current },
+      { accepted, current, lastZxid },
       {
         electorate: () => ({ ...electorate, isVoter: this.isVoter, isQuorum: (s) => s.size >= 2 }),
         abstains: () => this.abstains,
         floorChanged: (floor) => this.floors.push(floor),
+        epochChanged: () => this.rounds++,
       },
     );
     zxids.forEach((zxid, at) => this.hear(BigInt(2 + at), zxid));
@@ -95,27 +98,64 @@ describe("an empty member", () => {
 describe("an empty member that has found a leader", () => {
   const OLD = { accepted: 3n, current: 2n };
   const ROWS = [
-    ["is silent if all others have data", [9n, 9n], OLD, 9n, null, []],
-    ["is silent in a new ensemble", [0n, 0n], {}, 0n, null, []],
-    ["records a loss if a quorum was empty", [9n, 0n], OLD, 9n, null, ["1,3 in epoch 2"]],
-    ["only warns of that if it may be new", [9n, 0n], {}, 9n, [1n, 3n], []],
-    ["warns if it has only promised an epoch", [0n, 0n], { accepted: 1n }, 0n, [1n, 2n, 3n], []],
-    ["is silent if it only copies that leader", [9n], {}, 9n, null, []],
+    ["is silent if all others have data", [9n, 9n], OLD, 9n, null],
+    ["is silent in a new ensemble", [0n, 0n], {}, 0n, null],
+    ["is silent if it waits for its logs, and only copies that leader", [9n, 0n], OLD, 9n, null],
+    ["warns if a quorum was empty, and it may be new", [9n, 0n], {}, 9n, [1n, 3n]],
+    ["warns if it has only promised an epoch", [0n, 0n], { accepted: 1n }, 0n, [1n, 2n, 3n]],
+    ["is silent if it only copies that leader", [9n], {}, 9n, null],
   ];
-  for (const [claim, zxids, epochs, zxid, doubted, records] of ROWS) {
+  for (const [claim, zxids, epochs, zxid, doubted] of ROWS) {
     it(claim, () => {
-      const { voter, recorded, notes } = new Member(zxids, epochs);
+      const { voter, notes } = new Member(zxids, epochs);
       const doubt = voter.warnOfMissingWrites(voteOf(zxid));
-      assert.deepEqual([doubt, recorded], [doubted && { state: "voted", sids: doubted }, records]);
-      const advice = records.length > 0
-        ? [/\/data\/version-2\/lost-logs$/]
-        : doubted && [/not new/];
+      assert.deepEqual(doubt, doubted && { state: "voted", sids: doubted });
+      const advice = doubted && [/not new/];
       assert.equal(notes.length, advice?.length ?? 0);
       for (const { level, area, hint } of notes) {
         assert.deepEqual([level, area, advice[0].test(hint)], ["warn", "election", true]);
       }
     });
   }
+});
+
+describe("a member that lacks logs", () => {
+  const LACKS = { files: { lacksLogs: true } };
+  const ROWS = [
+    ["its epoch and zxid", { ...LACKS, current: 5n, lastZxid: 0x3_0000_0001n }, 5n, 3n],
+    ["the epoch 1 if it was standalone, and has no txn left", LACKS, 1n, 0n],
+    [
+      "no epoch if its history has a hole",
+      { files: { lacksLogs: true, hasHole: true }, current: 5n, lastZxid: 0x5_0000_0001n },
+      0n,
+      0n,
+    ],
+  ];
+  for (const [what, options, told, standing] of ROWS) {
+    it(`tells ${what}, and stands with the epoch ${standing} when an operator allows it`, () => {
+      const member = new Member([0n, 0n], options);
+      const { voter } = member;
+      assert.deepEqual(voter.terms.kept, { currentEpoch: told, lastZxid: options.lastZxid ?? 0n });
+      assert.deepEqual([voter.wait, voter.epoch], [{ state: "logs", sids: [1n] }, 0n]);
+      member.second();
+      member.looks[0](true);
+      assert.deepEqual([voter.epoch, member.rounds], [standing, Number(standing > 0n)]);
+    });
+  }
+
+  it("does not say that it has no data", () => {
+    const member = new Member([], { ...LACKS, current: 1n, lastZxid: 0x1_0000_0001n });
+    for (const _ of [1, 2]) member.clock.run();
+    assert.match(member.notes[0].text, /^this server lacks transaction logs, and does not vote /);
+  });
+
+  it("with the file initialize demands the data of a voter until that falls silent", () => {
+    const member = new Member([9n], LACKS);
+    member.second();
+    member.looks[0](true);
+    const floors = [1, 2, 3, 4, 5].map(() => (member.clock.run(), member.voter.floor.lastZxid));
+    assert.deepEqual(floors, [9n, 9n, 9n, 9n, 0n]);
+  });
 });
 
 describe("each second, an empty member", () => {

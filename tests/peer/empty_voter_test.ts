@@ -8,91 +8,13 @@ import { SimNetwork } from "../../lib/sim/network.ts";
 import { prepareDisk } from "../../lib/sim/script_disk.ts";
 import { Process } from "../../lib/sim/world.ts";
 import { notificationFrame } from "../../lib/wire/election.ts";
-import { HeldClients } from "./held_clients.ts";
+import { Ensemble, forget, INITIALIZE, stories, told } from "./empty_voters.ts";
 
-const INITIALIZE = "/data/initialize";
 const FIRST_VOTE = { state: 0, zxid: 0n, electionEpoch: 1n, peerEpoch: 0n, version: 2, config: "" };
-const LONG = 60_000;
-
-class Ensemble extends HeldClients {
-  warnings = [];
-
-  constructor(options) {
-    super(options);
-    this.cluster.observer.noted = (node, { level, area, text, detail }) => {
-      if (level === "warn" && area === "election") this.warnings.push({ node, text, ...detail });
-    };
-  }
-
-  get nodes() {
-    return this.cluster.nodes;
-  }
-
-  async write(path, nodes = this.nodes.filter(({ isUp }) => isUp)) {
-    await this.allServe();
-    const zk = this.client({}, nodes);
-    await zk.create(path, null);
-    await zk.close();
-  }
-
-  empty(...nodes) {
-    for (const node of nodes) node.crash(), this.cluster.emptyDisk(node);
-  }
-
-  start(...nodes) {
-    for (const node of nodes) node.start();
-  }
-
-  async nobodyServes() {
-    for (let ms = 0; ms < LONG; ms += 100) {
-      await this.sleep(100);
-      assert.deepEqual(this.nodes.filter(({ peer }) => peer?.server).map(({ name }) => name), []);
-    }
-  }
-
-  async allHave(path) {
-    await this.allServe();
-    await this.write(`/at-${this.world.now}`);
-    for (const { name, peer } of this.nodes) assert.ok(peer === null || peer.tree.get(path), name);
-  }
-
-  /** How long these members take to start and serve; without any, the running ones. */
-  async startMs(...nodes) {
-    const began = this.world.now;
-    this.start(...nodes);
-    const awaited = nodes.length > 0 ? nodes : this.nodes.filter(({ isUp }) => isUp);
-    await this.until(() => awaited.every(({ peer }) => peer.server));
-    return this.world.now - began;
-  }
-
-  /** Only `holder` and `emptied` get /a. Then both stop, and `emptied` loses its disk. */
-  async loseSecondCopy(holder, emptied) {
-    const lagging = this.nodes.filter((node) => node !== holder && node !== emptied);
-    for (const node of lagging) node.crash();
-    await this.sleep(5000);
-    await this.write("/a");
-    holder.crash();
-    this.empty(emptied);
-    this.start(emptied, ...lagging);
-  }
-}
-
-function forget({ storage: { files } }, pattern) {
-  for (const path of [...files.keys()]) if (pattern.test(path)) files.delete(path);
-}
 
 function blockElections({ nodes, cluster: { internet } }, { host }) {
   for (const other of nodes) internet.block(other.host, { host, port: ELECTION_PORT }, "drop");
 }
-
-const told = ({ peer }) => peer.ensemble.processMark.emptyStart;
-
-const stories = (story, { seeds = 3, ...options } = {}) => async () => {
-  for (let seed = 1; seed <= seeds; seed++) {
-    await new Ensemble({ seed, ...options }).run(story, 10 * LONG)
-      .catch((error) => assert.fail(`seed ${seed}: ${error.stack}`));
-  }
-};
 
 describe("a voter that has lost its disk", () => {
   for (const order of ["123", "132", "213", "231", "312", "321"]) {
@@ -281,6 +203,9 @@ describe("a voter that has lost its disk", () => {
       sim.start(b, c);
       await sim.nobodyServes();
       a.start();
+      await sim.nobodyServes();
+      assert.deepEqual(told(c), { state: "logs", sids: [b.sid] });
+      b.storage.put(INITIALIZE, "");
       await sim.allHave("/a");
     }),
   );

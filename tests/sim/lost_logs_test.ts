@@ -6,7 +6,6 @@ import { statusOf } from "../../lib/admin/status.ts";
 import { Monitor, TESTS_MS } from "../../lib/remote/monitor.ts";
 import { Trial } from "./verdict_run.ts";
 
-const RECORD = "/data/version-2/lost-logs";
 const ACCIDENTS = {
   "a new dataLogDir": [{ dataLogDir: "/logs" }, /^\/logs\//],
   "rm log.*": [{}, /\/log\./],
@@ -24,9 +23,8 @@ async function isHealthy(sim) {
 }
 
 /** Stops the `stopped` members, takes files from the `hit` ones, and starts them one by one. */
-async function accident(sim, { stopped, hit, files }) {
+async function strike(sim, { stopped, hit, files }) {
   const random = sim.world.random("accident");
-  assert.ok(await sim.writes());
   await sim.sleep(1000);
   for (const node of stopped) node.crash();
   for (const { storage } of hit) {
@@ -37,8 +35,40 @@ async function accident(sim, { stopped, hit, files }) {
     left.splice(random.below(left.length), 1)[0].start();
     await sim.sleep(random.pick([0, 5, 300, 8000]));
   }
+}
+
+async function serves(sim) {
   assert.ok(await sim.allServe() && await sim.writes());
   await sim.sleep(12_000);
+}
+
+async function accident(sim, what) {
+  assert.ok(await sim.writes());
+  await strike(sim, what);
+  await serves(sim);
+}
+
+/** The `hit` members wait through a restart, until they get the file that `status` names. */
+async function waitsUntilAccepted(sim, { nodes, hit, files }) {
+  assert.ok(await sim.writes());
+  for (const struck of [hit, []]) {
+    await strike(sim, { stopped: nodes, hit: struck, files });
+    await sim.sleep(12_000);
+    const { verdict, findings } = await seen(sim);
+    const waits = findings.filter(({ code }) => code === "member-waits");
+    assert.deepEqual([verdict, waits.length], ["down", hit.length]);
+    for (const { reason, advice } of waits) {
+      assert.match(reason, new RegExp(`members? ${hit.map(({ sid }) => sid).join(", ")} lacks? `));
+      assert.match(advice, /mount the volume .* db\.autocreate=true .* file initialize in its/);
+    }
+  }
+  for (const { storage } of hit) storage.put("/data/initialize", "");
+  await serves(sim);
+  const { verdict, notes } = await seen(sim);
+  assert.equal(verdict, "healthy");
+  assert.match(notes[0].what, /^acknowledged writes may be missing/);
+  await accident(sim, { stopped: nodes, hit: [], files });
+  await isHealthy(sim);
 }
 
 for (const [how, [settings, files]] of Object.entries(ACCIDENTS)) {
@@ -54,27 +84,14 @@ for (const [how, [settings, files]] of Object.entries(ACCIDENTS)) {
     const HIT = { "all members": () => 0, "a bare quorum": (nodes) => nodes.length >> 1 };
     for (const [who, spared] of Object.entries(HIT)) {
       it(
-        `of ${who} is degraded through restarts, until a person accepts the loss`,
-        trials(async (sim, nodes) => {
-          await accident(sim, { stopped: nodes, hit: nodes.slice(spared(nodes)), files });
-          assert.deepEqual((await seen(sim)).codes, ["logs-lost"]);
-          await accident(sim, { stopped: nodes, hit: [], files });
-          const { verdict, codes, findings } = await seen(sim);
-          assert.deepEqual([verdict, codes], ["degraded", ["logs-lost"]]);
-          assert.equal((await sim.mayStop(nodes[0])).isSafe, true);
-          for (const { advice } of findings) {
-            const [, sid] = /member (\d).*: remove the file version-2\/lost-logs in its/.exec(
-              advice,
-            );
-            assert.ok(sim.cluster.node(BigInt(sid)).storage.files.delete(RECORD));
-          }
-          await sim.sleep(1000);
-          await isHealthy(sim);
-        }),
+        `of ${who} is down through restarts, until a person accepts the loss`,
+        trials((sim, nodes) =>
+          waitsUntilAccepted(sim, { nodes, hit: nodes.slice(spared(nodes)), files })
+        ),
       );
     }
 
-    it("of a sole voter is degraded", async () => {
+    it("of a sole voter is down", async () => {
       const sim = new Trial({
         seed: 1,
         settings: { ...settings, standaloneEnabled: false },
@@ -84,8 +101,7 @@ for (const [how, [settings, files]] of Object.entries(ACCIDENTS)) {
       await sim.run(async () => {
         await accident(sim, { stopped: nodes, hit: [], files });
         assert.deepEqual((await seen(sim)).codes, []);
-        await accident(sim, { stopped: nodes, hit: nodes, files });
-        assert.deepEqual((await seen(sim)).codes, ["logs-lost"]);
+        await waitsUntilAccepted(sim, { nodes, hit: nodes, files });
       }, Infinity);
     });
 

@@ -11,7 +11,6 @@ import {
   type PurgeResult,
   SnapshotSchedule,
 } from "../../lib/store/retention.ts";
-import { LostLogs } from "../../lib/store/lost_logs.ts";
 import { removableFiles } from "../../lib/store/set_aside.ts";
 import { PIECE } from "../../lib/store/window.ts";
 import { MemoryDisk } from "../support/fakes/memory_disk.ts";
@@ -54,17 +53,24 @@ describe("purging", () => {
     assert.deepEqual(removed(disk, 9), []);
   });
 
-  test("keeps the files from before a loss of logs, until the loss is accepted", () => {
+  test("ignores the file lost-logs of 1.4.0", () => {
     const old = ["before-sync-200000000.log.100000001", "before-sync-200000000.snapshot.0"];
     const later = ["before-sync-200000090.log.200000001", "log.200000091", "snapshot.200000090"];
     const newest = ["snapshot.300000000", "snapshot.400000000", "snapshot.500000000"];
     const disk = folder(...old, "snapshot.100000020", ...later, "log.300000000", ...newest);
-    new LostLogs(disk, "/d").record([1n, 2n], 1n);
-    assert.deepEqual(removed(disk, 3), later);
-    assert.deepEqual(removableFiles(disk, DIRS).map(({ name }) => name), [later[0]]);
-    disk.remove("/d/lost-logs");
+    disk.put("/d/lost-logs", new TextEncoder().encode("members=1,2\nepoch=1\n"));
     assert.deepEqual(removed(disk, 3), [...old, ...later, "snapshot.100000020"].sort());
   });
+
+  for (const ending of [".before-upgrade", ".bak", ".gz.old", ".1", ".tar.gz", ".gz.gz"]) {
+    test(`spares the copy snapshot.2${ending}, also after a sync has renamed it`, () => {
+      const originals = ["before-sync-5.snapshot.2.gz", "snapshot.2", "snapshot.3.snappy"];
+      const copies = [`snapshot.2${ending}`, `before-sync-5.snapshot.2${ending}`];
+      const disk = folder(...originals, ...copies, "snapshot.20", "snapshot.30", "snapshot.40");
+      assert.deepEqual(removed(disk, 3), originals);
+      assert.deepEqual(removableFiles(disk, DIRS).map(({ name }) => name), [originals[0]]);
+    });
+  }
 
   test("a log with the zxid of the oldest snapshot is needed, the previous one is not", () => {
     const disk = folder("snapshot.20", "snapshot.30", "snapshot.40", "log.1", "log.20", "log.31");

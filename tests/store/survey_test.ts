@@ -88,7 +88,7 @@ describe("a copy beside a log", () => {
     const snapshot = disk.get(`${DIR}/snapshot.a`);
     for (const end of ["b", "c", "c.bak", "0.bak"]) disk.put(`${DIR}/snapshot.${end}`, snapshot);
     const names = planPurge(disk, DIRS, 3).remove.map(({ name }) => name);
-    assert.deepEqual(names, ["snapshot.0", "snapshot.0.bak"]);
+    assert.deepEqual(names, ["snapshot.0"]);
   });
 });
 

@@ -24,7 +24,7 @@ import { ProjectCopy, ROOT } from "./project_copy.ts";
 export const AREAS: readonly (readonly [sources: string[], tests: string[]])[] = [
   // Decisions about data. Each has a table of rows, which comes before the tests of whole servers.
   [["zab/election/census.ts"], ["peer/empty_voter_steps"]],
-  [["peer/empty_voter.ts"], ["peer/empty_voter_steps", "peer/empty_voter_test"]],
+  [["peer/empty_voter.ts"], ["peer/empty_voter_steps", "peer/empty_voter_test", "peer/late_data"]],
   [["store/emptiness.ts", "store/mark.ts"], ["store/mark", "peer/lost_files"]],
   [
     ["needed_files", "file_keeper", "strangers"].map((name) => `store/${name}.ts`),

@@ -29,6 +29,7 @@ import { notificationFrame, readNotification } from "../../lib/wire/election.ts"
 import { FrameSplitter } from "../../lib/wire/frames.ts";
 import * as packets from "../../lib/wire/packets.ts";
 import * as payloads from "../../lib/wire/payloads.ts";
+import { keptIn } from "../../lib/zab/election/abstention.ts";
 import { Election, isQuestion } from "../../lib/zab/election/election.ts";
 import { LeaderSizes } from "../../lib/zab/leader/sizes.ts";
 import { Learner } from "../../lib/zab/learner/learner.ts";
@@ -270,7 +271,9 @@ const CHECKS = {
     { emptyStart: { state: "waits", sids: [1n, 3n] } },
     { emptyStart: { state: "waits", sids: [] } },
     { emptyStart: { state: "voted", sids: [1n, 3n] } },
-    { emptyStart: { state: "lost", sids: [1n, 2n] } },
+    { emptyStart: { state: "lacks", sids: [1n] } },
+    { emptyStart: { state: "logs", sids: [1n, 2n] } },
+    { emptyStart: { state: "yields", sids: [1n] } },
   ),
   "tree": means(
     treeMarkIn,
@@ -318,10 +321,19 @@ const CHECKS = {
     const answer = said(election(2n), firstStart, { type: "notified", from: 3n, notification });
     assert.notEqual(answer && notificationOf(answer).leader, 3n);
   },
-  "abstention"([sample]) {
+  "abstention"(samples) {
     const floor = { currentEpoch: 5n, lastZxid: zx(5, 7) };
-    assert.equal(said(election(1n), { ...LOOK, zxid: 0n, currentEpoch: 0n, floor }), sample);
-    assert.equal(answerTo(sample), 2n);
+    const histories = [{ currentEpoch: 0n, lastZxid: 0n }, {
+      currentEpoch: 4n,
+      lastZxid: zx(3, 9),
+    }];
+    assert.equal(samples.length, histories.length);
+    histories.forEach((kept, at) => {
+      const look = { ...LOOK, zxid: kept.lastZxid, currentEpoch: 0n, empty: { floor, kept } };
+      assert.equal(said(election(1n), look), samples[at]);
+      assert.deepEqual(keptIn(notificationOf(samples[at])), kept);
+      assert.equal(answerTo(samples[at]), 2n);
+    });
   },
   "guest's id"([sample]) {
     const sid = BigInt(`0x${sample}`);

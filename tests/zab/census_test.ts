@@ -16,7 +16,11 @@ const electorate = {
 
 /** The census of server 1, after servers 2 and 3 have voted for themselves. */
 function after(votes, mayBeginEmpty = true) {
-  const census = new Census(() => electorate, { mayBeginEmpty, hadLeader: false });
+  const census = new Census(() => electorate, {
+    mayBeginEmpty,
+    hadLeader: false,
+    kept: NO_HISTORY,
+  });
   for (const [at, vote] of votes.entries()) {
     const from = BigInt(2 + at);
     const notification = { state: ServerState.looking, leader: from, electionEpoch: 1n, ...vote };
@@ -66,6 +70,13 @@ const VOTES = {
   less: { zxid: 5n, peerEpoch: 1n },
   more: { zxid: 9n, peerEpoch: 1n },
   later: { zxid: 2n, peerEpoch: 2n },
+  // Abstentions: of a member with nothing, of members that lack logs, and of 1.4.0.
+  nothing: { zxid: ~0n, peerEpoch: ~0n, electionEpoch: -1n },
+  bare: { zxid: ~0n, peerEpoch: ~3n, electionEpoch: -1n },
+  short: { zxid: ~0x1_0000_0005n, peerEpoch: ~3n, electionEpoch: -1n },
+  long: { zxid: ~0x2_0000_0001n, peerEpoch: ~2n, electionEpoch: -1n },
+  holed: { zxid: ~0x2_0000_0009n, peerEpoch: ~0n, electionEpoch: -1n },
+  hidden: { zxid: -1n, peerEpoch: 0n, electionEpoch: -1n },
   follows: { zxid: 5n, peerEpoch: 1n, state: ServerState.following },
 };
 
@@ -73,12 +84,15 @@ const VOTES = {
  * The census of server 1. `2more` is a vote of server 2 for itself, and `2more3` one for server 3.
  * With `?`, it is the first message of a link. `2absent` cannot be reached.
  */
-function told(story, { count = 3, weightless, quorum = (count + 1) / 2, ...options } = {}) {
+function told(
+  story,
+  { count = 3, weightless, quorum = (count + 1) / 2, mayStandAlone, ...options } = {},
+) {
   const voters = new Set(Array.from({ length: count }, (_, at) => BigInt(at + 1)));
   const weightOf = (sid) => sid === weightless ? 0n : 1n;
   const census = new Census(
-    () => ({ sid: 1n, voters, weightOf, isQuorum: (sids) => sids.size >= quorum }),
-    { mayBeginEmpty: true, hadLeader: false, ...options },
+    () => ({ sid: 1n, voters, weightOf, isQuorum: (sids) => sids.size >= quorum, mayStandAlone }),
+    { mayBeginEmpty: true, hadLeader: false, kept: NO_HISTORY, ...options },
   );
   for (const [, sid, word, leader, old] of story.matchAll(/(\d?)([a-z]+)(\d?)(\??)/g)) {
     const from = BigInt(sid);
@@ -90,7 +104,10 @@ function told(story, { count = 3, weightless, quorum = (count + 1) / 2, ...optio
   return census;
 }
 
-function verdictText({ floor, awaited }) {
+const LACKS = { kept: { currentEpoch: 3n, lastZxid: 0n } };
+
+function verdictText({ floor, awaited, isForLogs }) {
+  if (floor === UNKNOWN_HISTORY && isForLogs) return `waits for the logs of ${awaited}`;
   if (floor === UNKNOWN_HISTORY) return `waits for ${awaited.join() || "an operator"}`;
   if (floor === NO_HISTORY && awaited.length === 0) return "votes for anybody";
   return `demands ${floor.currentEpoch}/${floor.lastZxid} of ${awaited}`;
@@ -124,7 +141,35 @@ describe("the verdict of a census", () => {
     ["no voter trusts its empty disk", "2untrusted 3untrusted", "votes for anybody"],
     ["none may begin empty", "2untrusted 3untrusted", "waits for an operator", FORBIDDEN],
     ["one may begin empty", "2none 3untrusted", "votes for anybody", FORBIDDEN],
-    ["an operator allows it", "2more initialized", "votes for anybody", FORBIDDEN],
+    ["an operator allows it", "2none initialized", "votes for anybody", FORBIDDEN],
+    ["all abstain with nothing", "2nothing 3nothing", "votes for anybody"],
+    ["they may not begin empty", "2nothing 3nothing", "waits for an operator", FORBIDDEN],
+    ["an old abstention shows nothing", "2nothing 3nothing 3nothing?", "votes for anybody"],
+    ["an old abstention shows data", "2nothing 3nothing 3short?", "waits for 3"],
+    ["a member of 1.4.0 hides what it has", "2nothing 3hidden", "waits for 3"],
+    ["that member then votes with nothing", "2nothing 3hidden 3none", "votes for anybody"],
+    ["a voter abstains with data", "2short 3nothing", "waits for the logs of 2"],
+    ["a voter has only its epoch left", "2bare 3more", "waits for the logs of 2"],
+    ["a voter has a hole in its history", "2holed 3more", "waits for the logs of 2"],
+    ["it lacks logs, and another is not heard", "2short", "waits for 3", LACKS],
+    ["it lacks logs alone", "2less 3more", "demands 1/9 of 3", LACKS],
+    ["the other's logs have come", "2short 3less 2more", "demands 1/9 of 2", LACKS],
+    ["that one has a candidate", "2short 3more 2more3", "demands 1/9 of 3", LACKS],
+    ["two of five lack logs", "2long 3less 4less 5more", "demands 1/9 of 5", {
+      ...LACKS,
+      count: 5,
+    }],
+    ["an operator allows it, and a voter has data", "2more initialized", "demands 1/9 of 2"],
+    ["that voter is gone", "2more 3less 2absent initialized", "demands 1/5 of 3"],
+    ["only a vote for a gone voter is left", "2more3 3absent initialized", "votes for anybody"],
+    ["only a vote for its own lost data is left", "2more1 initialized", "votes for anybody"],
+    [
+      "the later zxid has the lower epoch file",
+      "2short 3long initialized",
+      "demands 2/8589934593 of 3",
+    ],
+    ["an epoch file is all that a voter has", "2bare 3less initialized", "demands 1/5 of 3"],
+    ["the later zxid follows a hole", "2holed 3less initialized", "demands 1/5 of 3"],
   ];
   for (const [when, story, verdict, options] of ROWS) {
     it(`${verdict} if ${when}`, () =>
@@ -132,24 +177,29 @@ describe("the verdict of a census", () => {
   }
 });
 
-describe("the quorum that was empty at one moment", () => {
+describe("the logs for which a voter that lacks its own waits", () => {
   const FIVE = { count: 5 };
   const ROWS = [
     ["the others have data", "2more 3more", ""],
-    ["another voter is empty", "2more 3none", "1,3"],
-    ["that voter has data by now", "3none 3more", "1,3"],
-    ["an operator has accepted the loss", "3none initialized", ""],
-    ["this server is a quorum by itself", "", "1", { quorum: 1 }],
-    ["it is one by itself, and another is empty", "2none", "1,2", { quorum: 1 }],
-    ["two of five are empty", "4none", "", FIVE],
-    ["three of five are empty", "4none 2untrusted", "1,2,4", FIVE],
-    ["one got data before the next was empty", "4none 4more 2none", "", FIVE],
-    ["one followed before the next was empty", "4none 4follows 2none", "", FIVE],
-    ["an empty one only votes for a history", "4none 4more5 2none", "1,2,4", FIVE],
+    ["another voter is empty", "2more 3none", "1"],
+    ["another voter lacks logs", "2more 3short", "1,3"],
+    ["that voter has data by now", "2more 3none 3more", ""],
+    ["an operator has accepted the loss", "2more 3none initialized", ""],
+    ["this server is a quorum by itself", "2more 3more", "1", { quorum: 1 }],
+    ["it is one by itself, and another is empty", "2none 3more", "1", { quorum: 1 }],
+    ["its oracle lets it commit alone", "2more", "1", { count: 2, mayStandAlone: () => true }],
+    ["its oracle favours the other", "2more", "", { count: 2, mayStandAlone: () => false }],
+    ["two of five are empty", "2more 3more 5more 4none", "", FIVE],
+    ["three of five are empty", "3more 5more 4none 2untrusted", "1", FIVE],
+    ["one got data before the next was empty", "3more 5more 4none 4more 2none", "", FIVE],
+    ["an empty one has only begun to follow", "3more 5more 4none 4follows 2none", "1", FIVE],
+    ["an empty one has found the best history", "3more 5more 4none 4more5 2none", "", FIVE],
   ];
   for (const [when, story, sids, options] of ROWS) {
-    it(`is ${sids || "none"} if ${when}`, () =>
-      assert.equal(told(story, options).emptyQuorum.join(), sids));
+    it(`are those of ${sids || "nobody"} if ${when}`, () => {
+      const { awaited, isForLogs } = told(story, { ...LACKS, ...options }).verdict;
+      assert.equal(isForLogs ? awaited.join() : "", sids);
+    });
   }
 });
 

@@ -4,7 +4,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { Notification } from "../../lib/records/election.ts";
-import { UNKNOWN_HISTORY } from "../../lib/zab/election/census.ts";
+import { NO_HISTORY, UNKNOWN_HISTORY } from "../../lib/zab/election/census.ts";
 import {
   beats,
   counts,
@@ -264,7 +264,12 @@ describe("a looking server", () => {
 
   it("joins an established ensemble also while it has no data and votes for nobody", () => {
     const election = new Election(electorate(1n));
-    election.step({ type: "look", zxid: 0n, currentEpoch: 0n, floor: UNKNOWN_HISTORY }, at(0));
+    election.step({
+      type: "look",
+      zxid: 0n,
+      currentEpoch: 0n,
+      empty: { floor: UNKNOWN_HISTORY, kept: NO_HISTORY },
+    }, at(0));
     assert.equal(election.abstains, true);
     for (const [from, state] of [[2n, ServerState.following], [3n, ServerState.leading]]) {
       election.step({ type: "notified", from, notification: heard({ state }) }, at(1));
@@ -275,7 +280,10 @@ describe("a looking server", () => {
   it("ignores votes for the data that it had before it lost its disk", () => {
     const election = new Election(electorate(3n));
     const floor = { currentEpoch: 1n, lastZxid: 0x100000005n };
-    election.step({ type: "look", zxid: 0n, currentEpoch: 0n, floor }, at(0));
+    election.step(
+      { type: "look", zxid: 0n, currentEpoch: 0n, empty: { floor, kept: NO_HISTORY } },
+      at(0),
+    );
     for (const from of [1n, 2n]) {
       assert.deepEqual(
         election.step({ type: "notified", from, notification: heard({}) }, at(1)),

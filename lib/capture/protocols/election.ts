@@ -12,6 +12,7 @@ import {
   readInitialMessage,
   readNotification,
 } from "../../wire/election.ts";
+import { abstentionText, keptIn } from "../../zab/election/abstention.ts";
 import { isQuestion, ServerState } from "../../zab/election/election.ts";
 import type { Protocol } from "../message.ts";
 import { i32, i64 } from "../packets/bytes.ts";
@@ -229,9 +230,12 @@ export class ElectionConversation extends FramedConversation {
         if (config !== null) this.#readConfig(config);
         this.#handler.notification(this.conn, side, notification, time);
         name = stateName(notification.state);
+        const kept = keptIn(notification);
         zxid = notification.zxid;
         note = isQuestion(notification)
           ? `hears nothing from leader ${leader}, and asks who leads`
+          : kept !== null
+          ? abstentionText(kept)
           : leader < 0n
           ? `asks in round ${electionEpoch}, does not vote`
           : `votes for ${leader} in round ${electionEpoch}, epoch ${peerEpoch}`;

@@ -32,6 +32,7 @@ import {
   type ElectionEvent,
   type ElectionOptions,
   type Electorate,
+  type EmptyVote,
   isQuestion,
   NOBODY,
   NOTIFICATION_VERSION,
@@ -225,8 +226,8 @@ export class ElectionService {
     for (const at of this.#place.bind) this.#bind(at, 1);
   }
 
-  /** `asideMs`: how long another server should lead instead, if one can. `floor`: see Election. */
-  look(zxid: Zxid, currentEpoch: Epoch, asideMs: Millis, floor?: History): void {
+  /** `asideMs`: how long another server should lead instead, if one can. */
+  look(zxid: Zxid, currentEpoch: Epoch, asideMs: Millis, empty?: EmptyVote): void {
     this.#note("info", "election", "New election. My id", {
       sid: this.#options.sid,
       zxid: hex(zxid),
@@ -234,7 +235,7 @@ export class ElectionService {
       ...(asideMs > 0 ? { asideMs } : {}),
     });
     this.#lookedAt = this.#clock.now().mono;
-    this.#election.step({ type: "look", zxid, currentEpoch, asideMs, floor });
+    this.#election.step({ type: "look", zxid, currentEpoch, asideMs, empty });
   }
 
   setFloor(floor: History): void {

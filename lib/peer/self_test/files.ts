@@ -8,7 +8,7 @@ import { EVERY, type Result, type Test } from "./routine.ts";
 
 export type TestedFiles = Pick<
   Store,
-  "keeper" | "lostHistories" | "lostLogs" | "emptiness" | "drain" | "cancelSnapshot"
+  "keeper" | "lostHistories" | "emptiness" | "drain" | "cancelSnapshot"
 >;
 
 /** The pause before the second attempt to write the files. Each further one is twice as long. */
@@ -33,19 +33,19 @@ export class FilesTest implements Test {
   }
 
   run(done: (result: Result) => void): void {
-    const { keeper, lostHistories, lostLogs, emptiness } = this.#store;
+    const { keeper, lostHistories, emptiness } = this.#store;
     keeper.look(() =>
       lostHistories.look(() => {
         const restMs = this.#restMs;
-        lostLogs.look(() => emptiness.removeInitialize(() => done({ flaw: null, restMs })));
+        emptiness.removeInitialize(() => done({ flaw: null, restMs }));
       })
     );
   }
 
   get #restMs(): Millis {
-    const { keeper, lostHistories, lostLogs } = this.#store;
+    const { keeper, lostHistories } = this.#store;
     if (keeper.problem !== null) return Math.min(RETRY * 2 ** (keeper.attempts - 1), EVERY);
-    return lostHistories.provenCount > 0 || lostLogs.sids !== null ? WHILE_LOST : EVERY;
+    return lostHistories.provenCount > 0 ? WHILE_LOST : EVERY;
   }
 
   /** Files that were removed since the last run must be written before the tree is gone. */

@@ -8,7 +8,8 @@
 // of a leader we do not wait for voters that cannot be reached. We do wait for them if this server
 // has just started or a voter has come back, because they may be starting as well.
 //
-// A voter without data abstains until a candidate has the history that census.ts asks for.
+// A voter that may have forgotten writes abstains until a candidate has the history that census.ts
+// asks for.
 
 import { assert, unreachable } from "../../base/assert.ts";
 import { earlier } from "../../base/earlier.ts";
@@ -17,6 +18,7 @@ import type { Instant, Millis } from "../../ports.ts";
 import type { Notification } from "../../records/election.ts";
 import { type History, isAhead, UNTRUSTED_ZXID } from "../leader/discovery.ts";
 import { type MayStandAlone, ORACLE_VOTERS_MAX } from "../quorums.ts";
+import { abstentionOf } from "./abstention.ts";
 
 /** The state of a server, as its notifications tell it. */
 export const ServerState = { looking: 0, following: 1, leading: 2, observing: 3 } as const;
@@ -78,6 +80,14 @@ export const ELECTION_DEFAULTS: ElectionOptions = {
   finalizeWaitMs: 200,
 };
 
+/** The terms of a voter that may have forgotten writes (quorum.md 9.5). */
+export interface EmptyVote {
+  /** It votes for no candidate with less. */
+  readonly floor: History;
+  /** What it tells while it abstains. */
+  readonly kept: History;
+}
+
 export type ElectionEvent =
   /**
    * The peer has no leader and begins a new round. `zxid` is −1 when the database is not trusted
@@ -91,8 +101,7 @@ export type ElectionEvent =
      * Prefers that others lead: it becomes a candidate only if they elect nobody in this time.
      */
     readonly asideMs?: Millis;
-    /** Only for a server without data: it votes for no candidate with less (quorum.md 9.5). */
-    readonly floor?: History;
+    readonly empty?: EmptyVote;
   }
   /** The floor of the current round has changed. */
   | { readonly type: "floor"; readonly floor: History }
@@ -164,11 +173,6 @@ const ALONE_MS: Millis = 1000;
 /** Number of unknown servers whose last answer is remembered; a link may claim any sid. */
 const TOLD_MAX = 64;
 export const NOBODY = -(1n << 63n);
-/**
- * The round of an abstention. It is below that of any server that looks, so every release answers
- * it at once, and none counts it (quorum.md 2.4 rule 2).
- */
-const NO_ROUND = -1n;
 /** Lower than the epoch of any server. */
 const NO_EPOCH: Epoch = -1n;
 /** The version in the notifications of this server. */
@@ -230,6 +234,8 @@ export class Election {
   #asideUntil: Millis | null = null;
   /** Null unless this server is a voter without data. */
   #floor: History | null = null;
+  /** What such a voter sends in place of a vote. */
+  #abstention: Vote;
   /** The answer of this server while it is not looking. */
   #current: Vote;
   #received = new Map<Sid, Vote>();
@@ -261,6 +267,7 @@ export class Election {
     this.#own = this.#initialVote(0n, 0n);
     this.#proposal = this.#own;
     this.#bar = this.#own;
+    this.#abstention = { ...this.#own, ...abstentionOf(historyOf(this.#own)) };
     this.#current = { ...this.#own, leader: electorate.sid, round: -1n };
   }
 
@@ -360,12 +367,13 @@ export class Election {
   }
 
   #look(
-    { zxid, currentEpoch, asideMs = 0, floor }: ElectionEvent & { readonly type: "look" },
+    { zxid, currentEpoch, asideMs = 0, empty }: ElectionEvent & { readonly type: "look" },
     now: Instant,
   ): readonly ElectionEffect[] {
     this.#own = this.#initialVote(zxid, currentEpoch);
     const { isVoter, voters } = this.#electorate;
-    this.#floor = isVoter ? floor ?? null : null;
+    this.#floor = isVoter ? empty?.floor ?? null : null;
+    if (empty !== undefined) this.#abstention = { ...this.#own, ...abstentionOf(empty.kept) };
     const isAside = asideMs > 0 && isVoter && voters.size > 1;
     this.#asideUntil = isAside ? now.mono + asideMs : null;
     if (this.#round === 0n) {
@@ -716,10 +724,6 @@ export class Election {
 
   // ---- a voter without data (quorum.md 9.5) ---------------------------------------------------
 
-  get #abstention(): Vote {
-    return { ...this.#own, zxid: UNTRUSTED_ZXID, peerEpoch: 0n, round: NO_ROUND };
-  }
-
   /** Others may still vote for this server with the history that it had before it lost its disk. */
   #namesLostData(vote: Vote): boolean {
     return this.#floor !== null && vote.leader === this.#electorate.sid &&
@@ -789,7 +793,7 @@ export class Election {
         state,
         leader: vote.leader,
         zxid: vote.zxid,
-        electionEpoch: vote.zxid === UNTRUSTED_ZXID ? vote.round : round,
+        electionEpoch: vote === this.#abstention ? vote.round : round,
         peerEpoch: vote.peerEpoch,
         version: NOTIFICATION_VERSION,
         config: this.#electorate.configText,
