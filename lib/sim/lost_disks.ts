@@ -2,12 +2,17 @@
 // those in which it is most dangerous. Some voter keeps each acknowledged write, so none may be lost.
 // It has its own stream of random numbers, so that runs without it do not change.
 
-import { hex } from "../base/ids.ts";
 import type { Millis } from "../ports.ts";
-import { MARK } from "../store/mark.ts";
-import { type History, isAhead } from "../zab/leader/discovery.ts";
 import type { Cluster, Node } from "./cluster.ts";
 import { quorumOf } from "./config_files.ts";
+import {
+  bestVoter,
+  hasMarkedAll,
+  lateVolumes,
+  LOGS,
+  restoredDirectory,
+  start,
+} from "./late_data.ts";
 import { type Story, until } from "./story.ts";
 import type { SimRandom } from "./world.ts";
 
@@ -26,7 +31,9 @@ const MOMENTS = [
   "of all but one, whose name is stale",
   "of all but one, which comes late",
 ] as const;
-type Moment = (typeof MOMENTS)[number];
+/** The stories of late_data.ts. */
+const LATE = ["late volumes", "a restored directory"] as const;
+type Moment = (typeof MOMENTS | typeof LATE)[number];
 
 interface Dice {
   readonly node: Node;
@@ -35,18 +42,28 @@ interface Dice {
   readonly share: number;
   /** Its `zoo.cfg` was on that disk, and is now the one from before all reconfigs. */
   readonly forgetsMembers: boolean;
+  /** It names the stream of a story that draws more, so that `--skip` changes no other story. */
+  readonly number: number;
 }
 
 export class LostDisks {
-  isStopped = false;
   /** Faults drawn so far. */
   count = 0;
   readonly #cluster: Cluster;
   readonly #random: SimRandom;
   readonly #tickMs: Millis;
   readonly #skip: Pick<ReadonlySet<number>, "has">;
+  readonly #moments: readonly Moment[];
+  readonly #open = new Set<Story>();
+  #isStopped = false;
 
-  constructor(cluster: Cluster, tickMs: Millis, skip: Pick<ReadonlySet<number>, "has">) {
+  constructor(
+    cluster: Cluster,
+    tickMs: Millis,
+    skip: Pick<ReadonlySet<number>, "has">,
+    isDataLate: boolean,
+  ) {
+    this.#moments = isDataLate ? [...MOMENTS, ...LATE, ...LATE] : MOMENTS;
     this.#cluster = cluster;
     this.#random = cluster.world.random("lost disks");
     this.#tickMs = tickMs;
@@ -57,28 +74,36 @@ export class LostDisks {
     const { world, nodes } = this.#cluster;
     const random = this.#random;
     world.after(random.below(2 * EVERY_TICKS * this.#tickMs), () => {
-      if (this.isStopped) return;
-      const moment = random.pick(MOMENTS);
+      if (this.#isStopped) return;
+      const moment = random.pick(this.#moments);
       const [node, other] = [random.pick(nodes), random.pick(nodes)];
       const dice = {
         node,
         other,
         share: random.below(1000) / 1000,
         forgetsMembers: random.oneIn(2),
+        number: this.count,
       };
       if (!this.#skip.has(FIRST_LOST_DISK + this.count++)) this.#play(this.#story(moment, dice));
       this.start();
     });
   }
 
+  stop(): void {
+    this.#isStopped = true;
+    for (const story of this.#open) story.return();
+  }
+
   #play(story: Story): void {
-    const next = this.isStopped ? null : story.next();
-    if (next?.done === false) this.#cluster.world.after(next.value, () => this.#play(story));
+    const next = story.next();
+    if (next.done === true) return void this.#open.delete(story);
+    this.#open.add(story);
+    this.#cluster.world.after(next.value, () => this.#play(story));
   }
 
   *#story(moment: Moment, dice: Dice): Story {
     const cluster = this.#cluster;
-    const { node, other, share } = dice;
+    const { node, other, share, number } = dice;
     const lose = (whose: Node): Story => this.#lose(whose, moment, dice);
     switch (moment) {
       case "at any time":
@@ -117,6 +142,10 @@ export class LostDisks {
       case "of all but one, whose name is stale":
       case "of all but one, which comes late":
         return yield* this.#loseAllButOne(moment, share);
+      case "late volumes":
+        return yield* lateVolumes(cluster, cluster.world.random(`late data ${number}`));
+      case "a restored directory":
+        return yield* restoredDirectory(cluster, cluster.world.random(`late data ${number}`));
     }
   }
 
@@ -125,12 +154,9 @@ export class LostDisks {
     const { storage } = node;
     node.stop();
     yield* until(() => !node.isUp);
-    // Only a stop that has ended well notes the last zxid (storage.md 7.6).
-    const isNoted = storage.text(`/data/version-2/${MARK}`)?.includes(`=${hex(storage.durable)}\n`);
-    const isOurs = node.kind === "zkpeer" && node.lastKind === "zkpeer";
-    if (!node.isUp && isOurs && isNoted && !this.#areEmptyAQuorumWith(node)) {
+    if (hasMarkedAll(node) && !this.#areEmptyAQuorumWith(node)) {
       world.count(`a disk is lost ${moment}`);
-      const lost = share < 0.7 ? /\/log\.[^/]+$/ : /\/(log|snapshot)\.[^/]+$/;
+      const lost = share < 0.7 ? LOGS : /\/(log|snapshot)\.[^/]+$/;
       world.note(node.name, "loses files", { names: lost.source });
       storage.lose((path) => lost.test(path));
       node.lacksLogs = true;
@@ -145,12 +171,7 @@ export class LostDisks {
     const { world, internet, voters } = cluster;
     if (cluster.files !== null || voters.some(({ isEmpty }) => isEmpty)) return;
     for (const node of voters) node.crash();
-    const historyOf = (node: Node): History => ({
-      currentEpoch: node.currentEpoch ?? 0n,
-      lastZxid: node.durable,
-    });
-    const holder = voters.filter(({ sid }) => cluster.hasWeight(sid))
-      .reduce((best, one) => isAhead(historyOf(one), historyOf(best)) ? one : best);
+    const holder = bestVoter(cluster);
     const others = voters.filter((one) => one !== holder);
     for (const node of others.filter(({ kind }) => kind === "zkpeer")) {
       world.count(`a disk is lost ${moment}`);
@@ -194,8 +215,4 @@ export class LostDisks {
     const known = nodes.flatMap((one) => [...one.memberships, ...files.allOnDisk(one)]);
     return [files.newest, ...known].some((membership) => quorumOf(membership)(empty));
   }
-}
-
-function start(node: Node): void {
-  if (!node.isUp) node.start();
 }

@@ -368,7 +368,7 @@ class Run {
     nemesis.start();
     const swaps = this.#options.java === true ? new Swaps(this.#cluster, tickMs, skip) : null;
     swaps?.start();
-    const disks = new LostDisks(this.#cluster, tickMs, skip);
+    const disks = new LostDisks(this.#cluster, tickMs, skip, this.#strains.isDataLate);
     if (this.#strains.losesDisks && !this.#isGentle) disks.start();
     const troubles = new ClientFaults(this.#cluster, busy, tickMs, skip);
     // The gentle changes of the leader expect that no link is cut but by themselves.
@@ -384,7 +384,7 @@ class Run {
     }
     nemesis.stop();
     stopChanges?.();
-    disks.isStopped = true;
+    disks.stop();
     this.lostDisks = disks.count;
     troubles.isStopped = true;
     this.clientFaults = troubles.count;

@@ -38,6 +38,8 @@ export interface Strains {
   readonly allowances: ClusterOptions["allowances"];
   /** Zkpeers get empty disks (lost_disks.ts). Otherwise they run with `db.autocreate=true`. */
   readonly losesDisks: boolean;
+  /** Where disks are lost, volumes are also late, and directories restored (late_data.ts). */
+  readonly isDataLate: boolean;
   /** The longest session timeout. Clients take any from two ticks on. Null: all take the shape's. */
   readonly timeoutTicks: number | null;
   /** Null: the cluster's usual one. */
@@ -60,6 +62,7 @@ export const NO_STRAINS: Strains = {
   timeoutTicks: null,
   syncLimit: null,
   mayStandAlone: false,
+  isDataLate: false,
 };
 
 /** With these, a link that is slow for the tree is still faster than the clients' writes. */
@@ -94,6 +97,7 @@ export function drawStrains(dice: SimRandom): Strains {
     timeoutTicks: dice.oneIn(3) ? null : dice.between(TIMEOUT_TICKS.least, TIMEOUT_TICKS.most),
     syncLimit: dice.pick([null, null, 2, 3, 10]),
     mayStandAlone: !dice.oneIn(3),
+    isDataLate: dice.oneIn(2),
   };
 }
 

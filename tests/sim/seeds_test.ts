@@ -15,6 +15,7 @@ import { MUTANTS, sourcesOf } from "../tools/mutants.ts";
 const ROOT = fileURLToPath(new URL("../../", import.meta.url));
 const FIXED = [1, 3, 5, 7, 10, 12];
 const STANDALONE = { mayStandAlone: true, troublesClients: true };
+const LATE = { minutes: 0.5, strains: { losesDisks: true, isDataLate: true } };
 const STRAINED = [
   [14, { java: true }, "a snapshot outlasts initLimit"],
   [16, { java: true, reconfig: true }, "an open reconfig promotes a Java observer"],
@@ -24,6 +25,8 @@ const STRAINED = [
   [24, {}, "short sessions at members that are cut off"],
   [2, { members: 1, observers: 0, strains: STANDALONE }, "a standalone server flushes slowly"],
   [3143, {}, "the voter that an oracle does not favour dies after its vote"],
+  [30, LATE, "the log volumes of a quorum are late"],
+  [39, LATE, "a message to a restored member is late"],
 ];
 
 describe("an ensemble under a seed", () => {
