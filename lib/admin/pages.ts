@@ -23,13 +23,14 @@ import {
 const BY_NAME = new Map(ROUTES.flatMap((route) => route.names.map((name) => [name, route])));
 
 export class AdminPages {
-  readonly #options: PagesOptions;
+  /** A reload replaces them. */
+  options: PagesOptions;
   readonly #words: FourLetterWords;
   readonly #limits: { readonly snapshot: RateLimit; readonly restore: RateLimit };
 
   /** The trace mask is shared with the four-letter words. `nowMono` is in ms. */
   constructor(options: PagesOptions, words: FourLetterWords, nowMono: number) {
-    this.#options = options;
+    this.options = options;
     this.#words = words;
     const { rateLimitIntervalMs: interval } = options;
     this.#limits = {
@@ -48,7 +49,7 @@ export class AdminPages {
     if (method === "OPTIONS" && !isProbe) return text(200, "");
     if (method === "TRACE") return text(403, "the method TRACE is not allowed\n");
     if (asked === null) return text(400, "the path or query of the request is malformed\n");
-    const { commandUrl } = this.#options;
+    const { commandUrl } = this.options;
     const base = commandUrl === "/" ? "" : commandUrl;
     const { path, parameters } = asked;
     const isWhole = path.startsWith("/") && BY_NAME.has(path) && path !== commandUrl;
@@ -61,7 +62,7 @@ export class AdminPages {
     const name = isWhole ? path : path.slice(base.length + 1);
     const route = isWhole || !name.startsWith("/") ? BY_NAME.get(name) : undefined;
     if (route === undefined) return failed(200, name, `Unknown command: ${name}`);
-    const [options, words, limits] = [this.#options, this.#words, this.#limits];
+    const [options, words, limits] = [this.options, this.#words, this.#limits];
     return this.#run(route, name, { request, parameters, view, nowMono, options, words, limits });
   }
 
@@ -72,7 +73,7 @@ export class AdminPages {
   usageRefusal(visitor: Sender, login: string, view: PagesView): string | null {
     const headers = new Map(visitor.headers).set("authorization", login);
     const guard: Guard = { needsLogin: false, admitsLoopback: false, reach: "past paths" };
-    return refusalOf(guard, { ...visitor, headers }, view.access(), this.#options)?.error ?? null;
+    return refusalOf(guard, { ...visitor, headers }, view.access(), this.options)?.error ?? null;
   }
 
   #run(route: Route, name: string, asked: Asked): Page {
@@ -81,7 +82,7 @@ export class AdminPages {
       // Java always says 200, and probes rely on that. But an order must not seem to be done.
       return failed(route.guard?.needsLogin ? 503 : 200, name, NOT_SERVING);
     }
-    const refusal = route.guard && refusalOf(route.guard, request, view.access(), this.#options);
+    const refusal = route.guard && refusalOf(route.guard, request, view.access(), this.options);
     if (refusal) return failed(refusal.status, name, refusal.error);
     const { names: [primary], method } = route;
     if (method !== null && (request.method === "POST") !== (method === "POST")) {

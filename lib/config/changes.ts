@@ -7,16 +7,22 @@ import { dynamicFileText } from "./dynamic_config.ts";
 import { fileEntries, Report } from "./entries.ts";
 import { keyNamed, PLAIN, QUORUM_TLS, TLS } from "./keys_access.ts";
 import { whitelist, WORD } from "./settings.ts";
-import type { Key } from "./values.ts";
+import { type Key, name as anyName } from "./values.ts";
 
 /** The keys that apply without a restart, each with its field of Config. */
 const LIVE: readonly (readonly [field: string, key: Key])[] = Object.entries(PLAIN)
   .filter(([, key]) => key.isLive);
 
+interface Applied {
+  readonly key: string;
+  readonly from: string;
+  readonly to: string;
+}
+
 export interface Changes {
   /** The running configuration, with the new values of those keys. */
   readonly config: Config;
-  readonly applied: readonly { readonly key: string; readonly from: string; readonly to: string }[];
+  readonly applied: readonly Applied[];
   /** Keys that differ from those of the start. */
   readonly needsRestart: readonly string[];
   /** Lines that may not do what their writer expects. */
@@ -31,20 +37,21 @@ export function changesOf(
   warnings: readonly Complaint[],
 ): Changes {
   const words = rowOf(fresh, PLAIN.fourLetterWords).value.split(",");
+  // A change to or from Kerberos needs a restart.
+  const { saslUsers, saslUsersRealm } = running.saslService ?? fresh.saslService ? running : fresh;
   const config = Object.freeze({
     ...running,
     ...Object.fromEntries(LIVE.map(([field]) => [field, Reflect.get(fresh, field)])),
+    superUsers: fresh.superUsers,
+    saslUsers,
+    saslUsersRealm,
     // This list also depends on a key that needs a restart.
     fourLetterWords: whitelist(words.filter(isWord), running.readOnlyModeEnabled),
     effective: running.effective.map((row) => row.key.isLive ? rowOf(fresh, row.key) : row),
   });
   return {
     config,
-    applied: LIVE.map(([, key]) => ({
-      key: key.name,
-      from: rowOf(running, key).value,
-      to: rowOf(fresh, key).value,
-    })).filter(({ from, to }) => from !== to),
+    applied: [...changedLiveRows(running, config), ...changedUsers(running, config)],
     needsRestart: [
       ...changedRows(running, fresh),
       ...changedRest(running, fresh),
@@ -65,7 +72,32 @@ export function lostKeys(running: Config, members: Membership, fresh: Config): s
     fresh.effective.some(({ key, isSet }) => key.name === name && !isSet) &&
     running.effective.some(({ key, isSet }) => key.name === name && isSet);
   const sids = [...members.members.keys()].filter((sid) => !fresh.membership.members.has(sid));
-  return [...changedRows(running, fresh).filter(isLost), ...sids.map((sid) => `server.${sid}`)];
+  const lacksUsers = running.saslUsers !== null && (fresh.saslUsers ?? fresh.saslService) === null;
+  return [
+    ...changedRows(running, fresh).filter(isLost),
+    ...sids.map((sid) => `server.${sid}`),
+    ...lacksUsers ? [JAAS_USERS] : [],
+  ];
+}
+
+function changedLiveRows(running: Config, applied: Config): Applied[] {
+  return LIVE.flatMap(([field, key]) => {
+    const [from, to] = [running, applied].map((config) => rowOf(config, key).value);
+    if (key.kind !== anyName) return from === to ? [] : { key: key.name, from, to };
+    // A name may be any text.
+    const [before, now] = [running, applied].map((config) => Reflect.get(config, field));
+    const hidden = (value: unknown): string => value === null ? "" : "***";
+    return before === now ? [] : { key: key.name, from: hidden(before), to: hidden(now) };
+  });
+}
+
+/** Tells only how many there are. So a new password shows as a change between equal numbers. */
+function changedUsers(running: Config, applied: Config): Applied[] {
+  return Object.entries(USERS).flatMap(([key, usersOf]) => {
+    const [before, now] = [usersOf(running), usersOf(applied)];
+    if (textOf(before) === textOf(now)) return [];
+    return { key, from: `${before?.size ?? 0}`, to: `${now?.size ?? 0}` };
+  });
 }
 
 const isWord = (word: string): boolean => WORD.test(word);
@@ -127,23 +159,31 @@ function secretsOf(config: Config): Map<Key, unknown> {
   ]);
 }
 
-/** Settings without a row of their own. */
+const JAAS_USERS = "the users of the JAAS file";
+
+/** Live settings without a row of their own. */
+const USERS: Readonly<Record<string, (config: Config) => { readonly size: number } | null>> = {
+  "superUser.*": ({ superUsers, superUser }) =>
+    new Set([...superUsers].filter((one) => one !== superUser)),
+  [JAAS_USERS]: ({ saslUsers }) => saslUsers,
+};
+
+/** Other settings without a row of their own. */
 const REST: Readonly<Record<string, (config: Config) => unknown>> = {
   myid: ({ sid }) => String(sid),
   "authProvider.*": ({ authSchemes }) => authSchemes,
-  "superUser.*": ({ superUsers, superUser }) =>
-    new Set([...superUsers].filter((one) => one !== superUser)),
   "metricsProvider.*": ({ metricsSettings }) => metricsSettings,
-  "the JAAS file": (config) => [config.saslUsers, config.saslService, config.memberLogins],
+  "the JAAS file": (config) => [config.saslService, config.memberLogins],
 };
 
+const textOf = (value: unknown): string =>
+  JSON.stringify(
+    value,
+    (_, part) => part instanceof Map || part instanceof Set ? [...part].sort() : part,
+  );
+
 function changedRest(running: Config, fresh: Config): string[] {
-  const text = (value: unknown): string =>
-    JSON.stringify(
-      value,
-      (_, part) => part instanceof Map || part instanceof Set ? [...part].sort() : part,
-    );
-  return Object.keys(REST).filter((name) => text(REST[name](running)) !== text(REST[name](fresh)));
+  return Object.keys(REST).filter((key) => textOf(REST[key](running)) !== textOf(REST[key](fresh)));
 }
 
 function changedMembers(running: Membership, fresh: Membership): string[] {

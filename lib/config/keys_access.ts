@@ -25,7 +25,7 @@ import {
   yesNo,
 } from "./values.ts";
 
-const SUPER = { secret: true };
+const SUPER = { secret: true, isLive: true };
 /** The names in the JDK. */
 const HASHES = [
   ...["SHA1", "SHA-1", "MD5", "SHA-512/224", "SHA-512/256"],
@@ -113,6 +113,7 @@ export const ACCESS: Table<AccessFields> = {
   skipAcl: honoured("skipACL", yesNo, false, "A", "no permission checks at all"),
   superUser: honoured("superUser", name, null, "A", "SASL name with super rights", {
     remark: "superUser.X lines add more",
+    isLive: true,
   }),
   letAnySaslUserDoX: honoured(
     "letAnySaslUserDoX",
@@ -149,6 +150,7 @@ export const ACCESS: Table<AccessFields> = {
     null,
     "A",
     "certificate subject with super rights",
+    { isLive: true },
   ),
   saslSuperPassword: honoured(
     "SASLAuthenticationProvider.superPassword",

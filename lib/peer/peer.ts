@@ -467,8 +467,11 @@ export class Peer implements RoleContext {
   /** Takes a configuration that differs only in the keys that may change (config/changes.ts). */
   retune(config: Config): void {
     this.config = config;
-    const { slowRequestMs, throttle: { maxClientCnxns } } = serverOptions(config);
-    Object.assign(this.#serverOptions, { slowRequestMs });
+    const { slowRequestMs, saslUsers, saslNames, auth, throttle } = serverOptions(config);
+    const [{ maxClientCnxns }, { superDigest, saslSuperUsers, x509SuperUser }] = [throttle, auth];
+    // A connection keeps the ids that it has.
+    Object.assign(this.#auth, { superDigest, saslSuperUsers, x509SuperUser });
+    Object.assign(this.#serverOptions, { slowRequestMs, saslUsers, saslNames });
     Object.assign(this.#serverOptions.throttle, { maxClientCnxns });
     this.operator.words.allowed = allowedWords(config.fourLetterWords.join(), false);
     this.busy();

@@ -182,6 +182,37 @@ describe("a caller without rights", () => {
     assert.deepEqual(leaks(await allWords(server.connectString)), ["dump", "wchc", "wchp"]);
   });
 
+  it("does not become an administrator through the ACL of /", async () => {
+    await using server = await startServer({ settings: ADMIN });
+    const port = server.adminPort;
+    const empty = await http({ port, path: "/commands/snapshot", headers: loginOf(STRANGER) });
+    await using zk = await plant(server.connectString);
+    await using stranger = connect(server.connectString);
+    const address = { perms: 31, id: { scheme: "ip", id: "127.0.0.1" } };
+    await stranger.setAcl("/", [digestAcl(STRANGER.user, STRANGER.password), address]);
+    for (const headers of [loginOf(STRANGER), { authorization: "ip" }]) {
+      assert.deepEqual(leaks(await allPages(port, headers, empty.bytes)), []);
+    }
+    assert.notEqual(await zk.exists("/vault"), null);
+  });
+
+  it("gets the paths, but no snapshot, if the world may read every znode", async () => {
+    await using server = await startServer({ settings: [...ADMIN, "4lw.commands.whitelist=*"] });
+    const readable = { perms: 1, id: { scheme: "world", id: "anyone" } };
+    await using zk = await plant(server.connectString, [digestAcl("app", "pw"), readable]);
+    await zk.create("/vault/gone", "", { acl: [readable] });
+    await zk.delete("/vault/gone");
+    const rows = ROUTES.filter(({ method, guard }) => method === "GET" && guard);
+    const pages = await allPages(server.adminPort, { authorization: "ip" }, undefined, rows);
+    assert.deepEqual(
+      leaks(pages).map((at) => at.replace("GET /commands/", "")),
+      ["dump", "usage", "watches", "wchc", "watches_by_path", "wchp"],
+    );
+    assert.equal(pages.get("GET /commands/snapshot").status, 403);
+    assert.deepEqual(leaks(await allWords(server.connectString)), ["dump", "wchc", "wchp"]);
+    assert.match((await askConsole(server.adminPort, { ask: "usage" })).text, PLANTED);
+  });
+
   it("does not inherit the console's way to a client port on loopback", async () => {
     await using server = await startServer({ settings: ADMIN });
     await using _ = await plant(server.connectString, OPEN);
@@ -193,8 +224,8 @@ describe("a caller without rights", () => {
 });
 
 describe("an ensemble", () => {
-  async function start() {
-    const ensemble = await findableEnsemble(ADMIN);
+  async function start(settings = []) {
+    const ensemble = await findableEnsemble([...ADMIN, ...settings]);
     const { members } = await becomes(ensemble.addresses.join(), "healthy");
     const at = members.findIndex(({ role }) => role === "leader");
     const [address, port] = [ensemble.addresses[at], ensemble.adminPorts[at]];
@@ -232,33 +263,23 @@ describe("an ensemble", () => {
     }
   });
 
-  it("admits top, the console and a snapshot by the command that its refusal names", async () => {
-    await using ensemble = await start();
-    const { address, port, run } = ensemble;
-    await using zk = await plant(address);
-    const admin = { scheme: "digest", user: "admin", password: "PASSWORD" };
-    const snapshot = () => http({ port, path: "/commands/snapshot", headers: loginOf(admin) });
-    const top = () => run("top", "--auth", "admin:PASSWORD");
-    const usage = () => askConsole(port, { ask: "usage", login: admin });
-
-    const refusals = [
-      JSON.parse((await snapshot()).text).error,
-      (await top()).out,
-      JSON.parse((await usage()).text).gaps.join(),
-    ];
-    const [advice, ...others] = refusals.map((text) =>
-      /"zkpeer shell (.*?)"/.exec(text.replaceAll(/\s+/g, " "))[1]
+  it("admits top, the console and a snapshot by the line that its refusal names", async () => {
+    const admin = { scheme: "digest", user: "super", password: "PASSWORD" };
+    const answers = async (settings) => {
+      await using ensemble = await start(settings);
+      const { address, port, run } = ensemble;
+      await using _ = await plant(address);
+      return [
+        (await http({ port, path: "/commands/snapshot", headers: loginOf(admin) })).text,
+        (await run("top", "--auth", "super:PASSWORD")).out,
+        (await askConsole(port, { ask: "usage", login: admin })).text,
+      ];
+    };
+    const [advice, ...others] = (await answers([])).map((text) =>
+      /"(echo .*?)\\?"/.exec(text.replaceAll(/\s+/g, " "))[1]
     );
     assert.deepEqual(others, [advice, advice]);
-    const typed = `printf '%s\\n' ${advice.replace("HOST:PORT", address)}`;
-    const words = execFileSync("sh", ["-c", typed], { encoding: "utf8" }).trim().split("\n");
-    const named = await runHere(["shell", ...words]);
-    assert.equal(named.code, 0, named.err);
-
-    for (const text of [(await snapshot()).text, (await top()).out, (await usage()).text]) {
-      assert.match(text, PLANTED);
-    }
-    await zk.create("/applications-go-on");
-    await assert.rejects(zk.setAcl("/", [digestAcl("app", "pw")]), { code: -102 });
+    const line = execFileSync("sh", ["-c", advice], { encoding: "utf8" }).trim();
+    for (const text of await answers([line])) assert.match(text, PLANTED);
   });
 });

@@ -3,8 +3,10 @@
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import * as fs from "node:fs";
+import { tmpdir } from "node:os";
 import { describe, it } from "node:test";
-import { digestAcl } from "../../mod.ts";
+import { digestIdOf } from "../../lib/auth/mod.ts";
+import { connect, digestAcl } from "../../mod.ts";
 import { lacking } from "../support/programs.ts";
 import { fourLetter, freePorts } from "../support/servers/java.ts";
 import { inPlace } from "../support/servers/zkpeer_process.ts";
@@ -13,6 +15,8 @@ import { eventually } from "../support/until.ts";
 const HOST = "127.0.0.1";
 /** Such a request has none of the rights of loopback. */
 const PROXIED = { via: "1.1 proxy" };
+const SUPER_DIGEST = "DigestAuthenticationProvider.superDigest";
+const ANN_IS_SUPER = { settings: { [SUPER_DIGEST]: digestIdOf("ann:pw") } };
 
 async function withServer(work, { settings = {}, ...start } = {}) {
   const [adminPort] = await freePorts(1, HOST);
@@ -35,11 +39,17 @@ async function withServer(work, { settings = {}, ...start } = {}) {
       });
       return { status: answer.status, ...await answer.json() };
     };
+    const snapshot = async (login) => {
+      const headers = { authorization: `digest ${login}` };
+      const answer = await fetch(`http://${HOST}:${adminPort}/commands/snapshot`, { headers });
+      await answer.arrayBuffer();
+      return answer.status;
+    };
     const word = (word) => fourLetter(place.port, word, HOST).catch(() => "");
     const server = place.start(start);
     await server.waitServing();
     await eventually(() => server.log().includes("AdminServer is listening"));
-    await work({ ...place, server, edit, reload, word });
+    await work({ ...place, server, edit, reload, word, snapshot });
   });
 }
 
@@ -120,7 +130,7 @@ describe("reload", () => {
       assert.match(await word("conf"), /^maxClientCnxns=60$/m);
       assert.equal((await reload()).applied.length, 1);
       assert.doesNotMatch(server.log(), /hunter2/);
-    }));
+    }, ANN_IS_SUPER));
 
   it("changes nothing for a file that is half written", () =>
     withServer(async ({ edit, reload, word, cfgFile }) => {
@@ -128,7 +138,7 @@ describe("reload", () => {
       fs.writeFileSync(cfgFile, whole.slice(0, whole.indexOf("maxClientCnxns=7")));
       const { status, error } = await reload();
       assert.equal(status, 422);
-      assert.match(error, /the file no longer sets snapCount, so it may be half written/);
+      assert.match(error, /no longer sets snapCount, so a file may be half written/);
       assert.match(await word("conf"), /^maxClientCnxns=7$/m);
       edit("snapCount=100000", "maxClientCnxns=8");
       assert.deepEqual((await reload()).needs_restart, ["snapCount"]);
@@ -167,7 +177,7 @@ describe("reload", () => {
       assert.deepEqual(next.applied, [{ key: "maxClientCnxns", from: "60", to: "7" }]);
     }));
 
-  it("works without a quorum, by the last access list of the root", () =>
+  it("works without a quorum, by the last ACLs", () =>
     withServer(async ({ server, start, edit, reload, client, dataDir, cfgFile }) => {
       await (await client()).create("/a");
       await server.stop();
@@ -203,7 +213,96 @@ describe("reload", () => {
       await alone.stop();
       fs.rmSync(`${dataDir}/version-2`, { recursive: true });
       await startAlone();
-      assert.equal((await fromAfar()).status, 503);
+      assert.equal((await fromAfar("digest bob:pw")).status, 503);
+      assert.equal((await fromAfar()).status, 200, "the super user needs no data");
       assert.equal((await reload(null)).status, 200);
-    }));
+    }, ANN_IS_SUPER));
+
+  it("names, changes and removes the super user, at the AdminServer and the client port", () =>
+    withServer(async ({ server, edit, reload, client, snapshot }) => {
+      await (await client()).create("/vault", "", { acl: [digestAcl("app", "pw")] });
+      const loggedIn = async (login) => {
+        const zk = await client();
+        await zk.auth("digest", login);
+        return zk;
+      };
+      const reads = (zk) => zk.get("/vault").then(() => 0, ({ code }) => code);
+      const tried = async (login) => [await snapshot(login), await reads(await loggedIn(login))];
+      const [ADMITTED, REFUSED] = [[200, 0], [403, -102]];
+
+      edit(`${SUPER_DIGEST}=${digestIdOf("super:one")}`);
+      assert.equal((await reload("digest super:one", "POST", PROXIED)).status, 403);
+      assert.deepEqual(await tried("super:one"), REFUSED);
+      assert.deepEqual((await reload(null)).applied, [{ key: SUPER_DIGEST, from: "", to: "***" }]);
+      assert.deepEqual(await tried("super:one"), ADMITTED);
+
+      const early = await loggedIn("super:one");
+      edit(`${SUPER_DIGEST}=${digestIdOf("super:two")}`);
+      assert.equal((await reload("digest super:one", "POST", PROXIED)).status, 200);
+      assert.deepEqual([await tried("super:one"), await tried("super:two")], [REFUSED, ADMITTED]);
+      assert.equal(await reads(early), 0, "a connection keeps its login");
+
+      edit();
+      assert.equal((await reload(null)).status, 200);
+      assert.deepEqual(await tried("super:two"), REFUSED);
+      assert.ok(!server.log().includes(digestIdOf("super:two").slice("super:".length)));
+    }, { settings: { "admin.rateLimiterIntervalInMS": "0" } }));
+
+  it("applies the users of the JAAS file, and keeps them if that file is broken", async () => {
+    const dir = fs.mkdtempSync(`${tmpdir()}/zkpeer-jaas-`);
+    const jaas = `${dir}/jaas.conf`;
+    const section = (users) =>
+      `Server { org.apache.zookeeper.server.auth.DigestLoginModule required ${users}; };`;
+    fs.writeFileSync(jaas, section('user_super="hunter1" user_ann="a" user_bob="b"'));
+    // The settings of Canonical's charm, which takes its backups as this super user.
+    const settings = {
+      "authProvider.sasl": "org.apache.zookeeper.server.auth.SASLAuthenticationProvider",
+      "enforce.auth.enabled": "true",
+      "enforce.auth.schemes": "sasl,digest",
+      "admin.rateLimiterIntervalInMS": "0",
+    };
+    const before = "export SERVER_JVMFLAGS=" +
+      `'-Dzookeeper.superUser=super -Djava.security.auth.login.config=${jaas}'`;
+    await withServer(async ({ server, port, edit, reload, snapshot }) => {
+      const logsIn = async (login) => {
+        const [user, password] = login.split(":");
+        await using zk = connect(`${HOST}:${port}`, { sasl: { user, password } });
+        return await zk.exists("/").then(() => true, () => false);
+      };
+      const LOGINS = ["super:hunter1", "super:hunter2", "ann:a", "bob:b", "cy:c"];
+      const admitted = async () => {
+        const [sasl, admin] = [[], []];
+        for (const login of LOGINS) {
+          if (await logsIn(login)) sasl.push(login);
+          if (await snapshot(login) === 200) admin.push(login);
+        }
+        return [sasl.join(), admin.join()];
+      };
+      assert.deepEqual(await admitted(), ["super:hunter1,ann:a,bob:b", "super:hunter1"]);
+      await using early = connect(`${HOST}:${port}`, { sasl: { user: "bob", password: "b" } });
+      await early.create("/bob");
+
+      const whole = section('user_super="hunter2" user_ann="a" user_cy="c"');
+      fs.writeFileSync(jaas, whole);
+      const { applied, needs_restart } = await reload(null);
+      const row = { key: "the users of the JAAS file", from: "3", to: "3" };
+      assert.deepEqual([applied, needs_restart], [[row], []]);
+      assert.deepEqual(await admitted(), ["super:hunter2,ann:a,cy:c", "super:hunter2"]);
+      await early.set("/bob", "a connection keeps its login");
+
+      edit("superUser.2=ann");
+      for (const text of [whole.slice(0, whole.indexOf("user_ann")), "", section(""), null]) {
+        if (text === null) fs.rmSync(jaas);
+        else fs.writeFileSync(jaas, text);
+        const { status, error } = await reload(null);
+        assert.equal(status, 422, error);
+        assert.doesNotMatch(error, /hunter/);
+      }
+      assert.deepEqual(await admitted(), ["super:hunter2,ann:a,cy:c", "super:hunter2"]);
+      fs.writeFileSync(jaas, whole);
+      await reload(null);
+      assert.equal(await snapshot("ann:a"), 200);
+      assert.doesNotMatch(server.log(), /hunter/);
+    }, { settings, before }).finally(() => fs.rmSync(dir, { recursive: true }));
+  });
 });

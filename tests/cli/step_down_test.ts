@@ -6,6 +6,7 @@ import { createServer, request } from "node:http";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
+import { digestIdOf } from "../../lib/auth/mod.ts";
 import { connect, startEnsemble, startServer } from "../../mod.ts";
 import { freePorts } from "../support/servers/java.ts";
 import { runHere } from "../support/fakes/io.ts";
@@ -35,6 +36,7 @@ describe("zkpeer step-down", () => {
       "admin.serverPort=0",
       "maxClientHoldTime=30000",
       "maxSessionTimeout=120000",
+      `DigestAuthenticationProvider.superDigest=${digestIdOf("admin:secret")}`,
     ];
     ensemble = await startEnsemble({ settings });
     zk = connect(ensemble.connectString, { timeoutMs: 120_000 });

@@ -6,6 +6,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
 import { setTimeout as wait } from "node:timers/promises";
+import { digestIdOf } from "../../lib/auth/mod.ts";
 import { UsageReader } from "../../lib/remote/usage.ts";
 import { exchange } from "../../lib/remote/words.ts";
 import { hostRemote } from "../../lib/wiring/connect.ts";
@@ -35,7 +36,11 @@ describe("top of three members on one host", () => {
     runHere(["top", ensemble.addresses[0], "--last", "1m", ...more(), ...args]);
 
   before(async () => {
-    ensemble = await findableEnsemble([...ADMIN, "4lw.commands.whitelist=srvr,conf"]);
+    ensemble = await findableEnsemble([
+      ...ADMIN,
+      "4lw.commands.whitelist=srvr,conf",
+      `DigestAuthenticationProvider.superDigest=${digestIdOf("ann:pw")}`,
+    ]);
     await becomes(ensemble.addresses.join(), "healthy");
     clients = ensemble.addresses.map((address) => connect(address));
     await clients[0].auth("digest", "ann:pw");
@@ -85,7 +90,7 @@ describe("top of three members on one host", () => {
     assert.match(out, /\npaths:\ncost%.*\n.* \/private +127\.0\.0\.1\n\nrequests:/);
   });
 
-  it("gets no path without all permissions on /, and says how to log in", async () => {
+  it("gets no path unless it is the super user, and says how to log in", async () => {
     for (const { code, out } of await Promise.all([top(), top("--auth", "ann:wrong")])) {
       assert.equal(code, 1);
       assert.match(

@@ -2,13 +2,20 @@
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { changesOf, placeText } from "../../lib/config/changes.ts";
+import { changesOf, lostKeys, placeText } from "../../lib/config/changes.ts";
 import { dynamicFileText, loadConfig, parseMembership } from "../../lib/config/config.ts";
 import { KEYS } from "../../lib/config/keys_access.ts";
 import { staticFileText } from "../../lib/config/rewrite.ts";
 
 const LINES = [1, 2, 3].map((sid) => `server.${sid}=zk${sid}:1:2;2181`).join("\n");
 const BASE = `dataDir=/data\nclientPort=2181\ninitLimit=5\nsyncLimit=5\n${LINES}\n`;
+
+const DIGEST = "org.apache.zookeeper.server.auth.DigestLoginModule required";
+const withJaas = (jaas) => ({
+  env: { JVMFLAGS: "-Djava.security.auth.login.config=jaas" },
+  files: { jaas },
+});
+const users = (text) => withJaas(`Server { ${DIGEST} ${text}; };`);
 
 const load = (text, { files = {}, ...more } = {}) =>
   loadConfig({
@@ -59,19 +66,62 @@ describe("a reload", () => {
   });
 
   it("lists passwords, members and settings without a row by their names", () => {
-    const jaas = (password) => ({
-      env: { JVMFLAGS: "-Djava.security.auth.login.config=jaas" },
-      files: {
-        jaas:
-          `Server { org.apache.zookeeper.server.auth.DigestLoginModule required user_a="${password}"; };`,
-      },
-    });
-    const before = load(`${BASE}ssl.keyStore.password=old`, jaas("old"));
-    const text = `${BASE.replace("zk3", "zk9")}ssl.keyStore.password=new\nsuperUser.2=ann`;
+    const jaas = (password) =>
+      withJaas(`QuorumServer { ${DIGEST} user_a="${password}"; };
+        QuorumLearner { ${DIGEST} username="a" password="${password}"; };`);
+    const base = `quorum.auth.enableSasl=true\n${BASE}`;
+    const before = load(`${base}ssl.keyStore.password=old`, jaas("old"));
+    const text = `${base.replace("zk3", "zk9")}ssl.keyStore.password=new\nmetricsProvider.a=b`;
     assert.deepEqual(
       changes(before, load(text, jaas("new"))).needsRestart,
-      ["ssl.keyStore.password", "superUser.*", "the JAAS file", "server.3"],
+      ["ssl.keyStore.password", "metricsProvider.*", "the JAAS file", "server.3"],
     );
+  });
+
+  const SUPER_KEYS = KEYS.map(({ name }) => name).filter((name) => /\bsuper[A-Z]/.test(name));
+  for (const key of SUPER_KEYS) {
+    it(`adds, changes and removes ${key}, and does not tell its value`, () => {
+      const [none, old, fresh] = ["", `${key}=a:1`, `${key}=a:2`].map((line) => load(BASE + line));
+      const ROWS = [[none, old, "", "***"], [old, fresh, "***", "***"], [old, none, "***", ""]];
+      for (const [before, now, from, to] of ROWS) {
+        const { applied, needsRestart } = changes(before, now);
+        assert.deepEqual([applied, needsRestart], [[{ key, from, to }], []]);
+        assert.deepEqual(lostKeys(before.config, before.config.membership, now.config), []);
+      }
+    });
+  }
+
+  it("applies superUser.N and the users of the JAAS file, and tells only their numbers", () => {
+    const before = load(BASE, users('user_a="1" user_b="2"'));
+    const ROWS = [
+      ['user_a="1" user_b="2" user_c="3"', "3"],
+      ['user_a="1"', "1"],
+      ['user_a="1" user_b="new"', "2"],
+    ];
+    for (const [text, to] of ROWS) {
+      const fresh = load(`${BASE}superUser.2=a`, users(text));
+      const { config, applied, needsRestart } = changes(before, fresh);
+      assert.deepEqual([applied, needsRestart], [[
+        { key: "superUser.*", from: "0", to: "1" },
+        { key: "the users of the JAAS file", from: "2", to },
+      ], []]);
+      assert.deepEqual([config.saslUsers, [...config.superUsers]], [fresh.config.saslUsers, ["a"]]);
+    }
+  });
+
+  it("keeps the users until a restart if the JAAS file changes to or from Kerberos", () => {
+    const passwords = load(BASE, users('user_a="1"'));
+    const module = "com.sun.security.auth.module.Krb5LoginModule required";
+    const kerberos = load(
+      BASE,
+      withJaas(`Server { ${module} useKeyTab=true storeKey=true keyTab="k" principal="zk/a@R"; };`),
+    );
+    for (const [before, now] of [[passwords, kerberos], [kerberos, passwords]]) {
+      const { config, applied, needsRestart } = changes(before, now);
+      assert.deepEqual([applied, needsRestart], [[], ["the JAAS file"]]);
+      assert.equal(config.saslUsers, before.config.saslUsers);
+      assert.deepEqual(lostKeys(before.config, before.config.membership, now.config), []);
+    }
   });
 
   it("sees no change in the files that a reconfig has written", () => {

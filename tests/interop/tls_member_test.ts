@@ -84,7 +84,7 @@ for (const [kind, start] of Object.entries(STARTS)) {
           get(`https://${HOST}:${admin}/commands/snapshot?streaming=false`, options, (answer) =>
             done(answer.resume().statusCode)).on("error", failed);
         });
-      assert.equal(await status("ann", clients), 200);
+      assert.equal(await status("ann", clients), kind === "zkpeer" ? 403 : 200, "the owner of /");
       assert.equal(await status("super", clients), 200);
       assert.equal(await status("bob", clients), 403);
       assert.equal(await status("ann", clients, "ip"), 403);

@@ -3,6 +3,7 @@
 import assert from "node:assert/strict";
 import { rmSync } from "node:fs";
 import { after, before, describe, it } from "node:test";
+import { digestIdOf } from "../../lib/auth/mod.ts";
 import { digestAcl, part } from "../../mod.ts";
 import { CHROMIUM, openBrowser } from "../support/clients/browser.ts";
 import { runHere } from "../support/fakes/io.ts";
@@ -23,7 +24,11 @@ describe("top of a mixed ensemble", { skip: javaUnavailable() ?? false }, () => 
     const ports = await freePorts(2);
     const ours = ports.map((port) => ({
       version: OURS,
-      settings: { "admin.enableServer": "true", "admin.serverPort": `${port}` },
+      settings: {
+        "admin.enableServer": "true",
+        "admin.serverPort": `${port}`,
+        "DigestAuthenticationProvider.superDigest": digestIdOf("ann:pw"),
+      },
     }));
     mixed = await MixedEnsemble.lay(["3.9.5", ...ours], { settings: WITHOUT_FLUSHES });
     await mixed.startAll();

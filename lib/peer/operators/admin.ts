@@ -151,8 +151,13 @@ export class AdminServer {
       case "snapshot":
         return this.#snapshot(exchange, page.streams);
       case "reload":
-        if (this.#reload !== null) return this.#reload.run((answer) => send(exchange, answer));
-        return send(exchange, failed(409, "reload", "this server has no configuration file"));
+        if (this.#reload === null) {
+          return send(exchange, failed(409, "reload", "this server has no configuration file"));
+        }
+        return this.#reload.run((answer) => {
+          this.#pages.options = adminPagesOptions(this.#server.config);
+          send(exchange, answer);
+        });
       case "restore":
         return this.#restore(exchange);
       case "shed":

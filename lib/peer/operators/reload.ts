@@ -81,7 +81,7 @@ export class Reload {
       const advice = "write it whole, or restart the server to do without that";
       return this.#refusal(
         422,
-        `the file no longer sets ${lost}, so it may be half written; ${advice}`,
+        `the configuration no longer sets ${lost}, so a file may be half written; ${advice}`,
       );
     }
     const { config, applied, needsRestart, warnings } = changesOf(
