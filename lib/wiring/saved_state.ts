@@ -17,7 +17,8 @@ import { HostDisk } from "../host/disk/disk.ts";
 import { wholePath } from "../host/system/whole_path.ts";
 import type { Disk, Trace } from "../ports.ts";
 import { versionDirs } from "../store/data_dirs.ts";
-import { compressionOf, SNAPSHOT, zxidOfName } from "../store/names.ts";
+import { SNAPSHOT, zxidOfName } from "../store/names.ts";
+import { packingOf } from "../store/snapshot/reader.ts";
 import type { ReadingDisk } from "../store/reading_disk.ts";
 import { SNAPSHOT_MAGIC } from "../store/snapshot/reader.ts";
 import type { SnapshotInfo } from "../store/snapshot/writer.ts";
@@ -65,7 +66,7 @@ export function sourceAt(disk: ReadingDisk, name: string, options: SourceOptions
   const head = Buffer.from(disk.read(path, 0, CONFIG_BYTES_MAX));
   const zxid = zxidOfName(basename(path), SNAPSHOT);
   const hasMagic = head.length >= 4 && head.readUInt32BE(0) === SNAPSHOT_MAGIC;
-  if (hasMagic || zxid >= 0n || compressionOf(path) !== "none") {
+  if (hasMagic || zxid >= 0n || packingOf(disk, path) !== "none") {
     if (dataLogDir !== null) throw takesNoLogs(path);
     return { kind: "snapshot", file: { path, name: basename(path), zxid: zxid < 0n ? 0n : zxid } };
   }

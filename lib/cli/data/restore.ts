@@ -1,7 +1,7 @@
 // `zkpeer restore`: rebuilds a past state from a backup or from the data directory of a server. It
 // writes a data directory on which any ZooKeeper server can start, or calls restore_into.ts.
 
-import { join } from "node:path";
+import { basename, dirname, join } from "node:path";
 import { rangesOf } from "../../backup/contents.ts";
 import { epochAfter } from "../../backup/epoch.ts";
 import { endSessions, forgetMembership } from "../../backup/rebuild.ts";
@@ -79,8 +79,8 @@ export const restore = command({
   zkpeer restore zoo.cfg --to latest --data-dir /var/lib/zookeeper/restored
 
 SOURCE is the folder of zkpeer backup or a copy of it, the dataDir or zoo.cfg of a server
-that is stopped, or one snapshot. A time includes every transaction up to then, by the leader's
-clock.
+that is stopped, or one snapshot, such as that of the AdminServer. A time includes every transaction
+up to then, by the leader's clock.
 
 Java servers and zkpeer can start on a --data-dir. The output says how to use it in an ensemble.
 
@@ -138,12 +138,7 @@ is missing; 5 the ensemble has or may have lost data, and nobody has accepted th
       const history = typeof found === "number" ? null : found.history;
       if (refusesForLoss(source, wanted, history, working.io)) return OPEN_LOSS;
       if (typeof found === "number") return found;
-      if (!found.isExact) {
-        throw new Fault("CORRUPT", "this snapshot may mix several states, so it needs its logs", {
-          where: source,
-          hint: "name its data directory, which has the logs",
-        });
-      }
+      if (!found.isExact) refuseMixed(wholePath(io.cwd, source), destination !== null);
       if (maxAgeMs !== null && (found.until ?? -Infinity) < began - maxAgeMs) {
         working.io.stderr.write(staleText(found));
         return 2;
@@ -155,6 +150,21 @@ is missing; 5 the ensemble has or may have lost data, and nobody has accepted th
     });
   },
 });
+
+/**
+ * The AdminServer's `snapshot` gives such a file whenever clients write, and it comes without logs.
+ * So that file can become a data directory, with the warning of backup/state.ts.
+ */
+function refuseMixed(file: string, goesIntoEnsemble: boolean): void {
+  const hasLogs = basename(dirname(file)) === "version-2";
+  if (!hasLogs && !goesIntoEnsemble) return;
+  throw new Fault("CORRUPT", "this snapshot may mix several states, so it needs its logs", {
+    where: file,
+    hint: hasLogs
+      ? "name its data directory, which has the logs; if they are lost, restore a copy of the file"
+      : "name its data directory, or make one of it with --data-dir and name that",
+  });
+}
 
 const staleText = ({ until }: State): string =>
   `check failed: ${

@@ -28,6 +28,8 @@ export interface Loaded {
 
 /** No server reads a file of this name: it is neither that of a log nor that of a snapshot. */
 const NAME = "restore-upload";
+/** The magic number and the version. */
+const BYTES_MIN = 8;
 /** Bytes that wait for the disk before the sender is held. */
 const UNWRITTEN_MAX = 4 << 20;
 /** How long one reading step may keep others waiting. */
@@ -46,12 +48,10 @@ export interface UploadHandler {
   failed(fault: Fault): void;
 }
 
-/** Removes the files that an upload left behind when an earlier process ended. */
+/** Removes the file that an upload left behind when an earlier process ended. */
 export function removeUploads(disk: Disk, dir: string): void {
-  for (const ending of ["", ".gz", ".snappy"]) {
-    const path = join(dir, NAME + ending);
-    if (disk.size(path) !== null) disk.remove(path);
-  }
+  const path = join(dir, NAME);
+  if (disk.size(path) !== null) disk.remove(path);
 }
 
 export class Upload {
@@ -60,8 +60,7 @@ export class Upload {
   readonly #reserve: number;
   readonly #treeOptions: TreeOptions;
   readonly #handler: UploadHandler;
-  #head = new Uint8Array(0);
-  #path: string | null = null;
+  readonly #path: string;
   #size = 0;
   #unwritten = 0;
   #checked = 0;
@@ -81,26 +80,20 @@ export class Upload {
     this.#reserve = reserve;
     this.#treeOptions = treeOptions;
     this.#handler = handler;
+    this.#path = join(dir, NAME);
   }
 
   /** A piece of the snapshot. It belongs to the upload from now on. */
   bytes(chunk: Uint8Array): void {
-    if (this.#isOver) return;
-    if (this.#path !== null) return this.#write(chunk);
-    // The first eight bytes show how the body is compressed, and that decides the name of the file.
-    const head = new Uint8Array(this.#head.length + chunk.length);
-    head.set(this.#head);
-    head.set(chunk, this.#head.length);
-    this.#head = head;
-    if (head.length >= 8) this.#begin();
+    if (!this.#isOver) this.#write(chunk);
   }
 
   /** The body is complete. */
   ended(): void {
     if (this.#isOver) return;
-    if (this.#path === null) {
+    if (this.#size < BYTES_MIN) {
       return this.#fail(
-        new Fault("SHORT", "no snapshot is as short as that", { length: this.#head.length }),
+        new Fault("SHORT", "no snapshot is as short as that", { length: this.#size }),
       );
     }
     this.#ports.disk.flush(this.#path, (fault) => {
@@ -119,18 +112,9 @@ export class Upload {
     return true;
   }
 
-  #begin(): void {
-    const [first, second] = this.#head;
-    const ending = first === 0x1f && second === 0x8b ? ".gz" : first === 0x82 ? ".snappy" : "";
-    this.#path = join(this.#dir, NAME + ending);
-    this.#ports.disk.resize(this.#path, 0);
-    this.#write(this.#head);
-    this.#head = new Uint8Array(0);
-  }
-
   #write(chunk: Uint8Array): void {
     const { disk } = this.#ports;
-    if (this.#path === null) return;
+    if (this.#size === 0) disk.resize(this.#path, 0);
     this.#unwritten += chunk.length;
     if (!this.#isHeld && this.#unwritten > UNWRITTEN_MAX) this.#hold(true);
     disk.write(this.#path, this.#size, chunk, (fault) => {
@@ -168,7 +152,7 @@ export class Upload {
   #load(): void {
     const { disk, clock } = this.#ports;
     const sink = new Sink(this.#treeOptions);
-    const steps = readSnapshotSteps(disk, this.#path ?? "", sink);
+    const steps = readSnapshotSteps(disk, this.#path, sink);
     const slice = (): void => {
       if (this.#isOver) return;
       const until = clock.now().mono + SLICE;
@@ -213,7 +197,7 @@ export class Upload {
   }
 
   #discard(): void {
-    if (this.#path === null) return;
+    if (this.#size === 0) return;
     this.#ports.disk.release(this.#path);
     this.#ports.disk.discard(this.#path, () => {}); // if it stays, the next start removes it
   }

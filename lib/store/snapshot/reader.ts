@@ -19,6 +19,7 @@ import {
   filesOf,
   SNAPSHOT,
   TEMPORARY,
+  zxidOfName,
 } from "../names.ts";
 import { SNAPPY_MAGIC, unsnappySource } from "./snappy.ts";
 import { fileSource, RecyclingWindow, type Source, type Window } from "../window.ts";
@@ -92,7 +93,9 @@ export function* readSnapshotSteps(
   path: string,
   sink: SnapshotSink,
 ): Generator<number, SnapshotTail, void> {
-  const reader = new SnapshotReader(unpackedSource(disk, path), disk.size(path) ?? 0, path);
+  const packing = packingOf(disk, path);
+  const source = unpackedSource(disk, path, packing);
+  const reader = new SnapshotReader(source, disk.size(path) ?? 0, path, packing);
   try {
     return yield* reader.read(sink);
   } catch (error) {
@@ -104,10 +107,24 @@ export function* readSnapshotSteps(
   }
 }
 
-/** The content of a file, unpacked according to its name, for a {@link RecyclingWindow}. */
-function unpackedSource(disk: ReadingDisk, path: string): Source {
+/**
+ * How a snapshot is compressed. A server's file says so in its name, as in Java. One that went
+ * through the AdminServer may have any name, so its first bytes decide.
+ */
+export function packingOf(disk: ReadingDisk, path: string): Compression {
+  const named = compressionOf(path);
+  if (named !== "none" || zxidOfName(path.split(/[/\\]/).at(-1) ?? "", SNAPSHOT) >= 0n) {
+    return named;
+  }
+  const head = disk.read(path, 0, SNAPPY_MAGIC.length);
+  if (head[0] === 0x1f && head[1] === 0x8b) return "gz";
+  return SNAPPY_MAGIC.every((byte, i) => head[i] === byte) ? "snappy" : "none";
+}
+
+/** The content of a file, unpacked, for a {@link RecyclingWindow}. */
+function unpackedSource(disk: ReadingDisk, path: string, packing: Compression): Source {
   const source = fileSource(disk, path);
-  switch (compressionOf(path)) {
+  switch (packing) {
     case "gz":
       return gunzipSource(source);
     case "snappy":
@@ -173,8 +190,7 @@ class SnapshotReader {
   #sum = ADLER32_START;
   #newestChange: Zxid = 0n;
 
-  constructor(source: Source, fileSize: number, path: string) {
-    const packing: Compression = compressionOf(path);
+  constructor(source: Source, fileSize: number, path: string, packing: Compression) {
     this.#window = new RecyclingWindow(source);
     this.#path = path;
     this.isPacked = packing !== "none";
