@@ -12,6 +12,7 @@ import {
   type Asked,
   failed,
   NOT_SERVING,
+  NOT_STANDALONE,
   type Page,
   type PageRequest,
   type PagesOptions,
@@ -78,7 +79,11 @@ export class AdminPages {
 
   #run(route: Route, name: string, asked: Asked): Page {
     const { request, view } = asked;
-    if (view.serving === null && route.needs === "serving") {
+    // No login and no quorum would change this answer, so it comes first.
+    if (route.needs === "standalone" && view.member !== null) {
+      return failed(409, name, NOT_STANDALONE);
+    }
+    if (view.serving === null && route.needs !== "nothing") {
       // Java always says 200, and probes rely on that. But an order must not seem to be done.
       return failed(route.guard?.needsLogin ? 503 : 200, name, NOT_SERVING);
     }

@@ -60,13 +60,20 @@ export interface Route {
   readonly names: readonly string[];
   /** Null: both. */
   readonly method: "GET" | "POST" | null;
-  readonly needs: "nothing" | "serving";
+  /** `standalone`: a serving server that is not a member of an ensemble. */
+  readonly needs: "nothing" | "serving" | "standalone";
   /** Without one, anybody may ask. Then the page must show no path and change nothing. */
   readonly guard?: Guard;
   readonly answer: (asked: Asked) => Page;
 }
 
 export const NOT_SERVING = "This ZooKeeper instance is not currently serving requests";
+
+/** A member with another tree than its leader's would serve old data, and give a lock two holders. */
+export const NOT_STANDALONE = "this server is a member of an ensemble, and a restore would give " +
+  "it other data than the others have; nothing was changed. To restore the ensemble from the " +
+  'file that the command snapshot gave, run "zkpeer restore FILE --to latest --data-dir NEW_DIR", ' +
+  "and follow the steps that it prints (docs/recover/snapshots.md)";
 
 const route = (
   names: Route["names"],
@@ -175,7 +182,7 @@ export const ROUTES: readonly Route[] = [
     member?.resetObservers();
   })),
   withLoginOrLocal(route(["reload"], "POST", "nothing", () => ({ kind: "reload" }))),
-  withLogin(route(["restore", "rest"], "POST", "serving", restore)),
+  withLogin(route(["restore", "rest"], "POST", "standalone", restore)),
   get(["ruok"], () => {}),
   get(["server_stats", "srvr"], addStats),
   withLogin(route(["set_observer_master"], "POST", "serving", moveObserver)),

@@ -22,7 +22,6 @@ import {
 import type { Trace } from "../ports.ts";
 import type { DataDirs } from "../store/data_dirs.ts";
 import type { LostHistories } from "../store/lost_histories.ts";
-import type { Replacement } from "../store/set_aside.ts";
 import type { Loss } from "../store/store.ts";
 import { countCreatedAfter, Landmarks, type Span } from "../tree/landmarks.ts";
 import type { Tree } from "../tree/tree.ts";
@@ -93,7 +92,7 @@ export type LossEvent =
    */
   | { readonly type: "served"; readonly tree: Tree; readonly confirms: boolean }
   /** Another tree is our history now. */
-  | { readonly type: "replaced"; readonly by: Replacement };
+  | { readonly type: "replaced" };
 
 export class LossWatch {
   readonly #note: Trace["note"];
@@ -101,8 +100,6 @@ export class LossWatch {
   /** The newest zxid that this process has served; null before it has served. */
   #served: Zxid | null = null;
   #former: Former | null = null;
-  /** Until the next write. An operator restores one member after another, so their trees differ. */
-  #isRestored = false;
   /** Our tree does not fit a leader's digest. Nothing says which of the two is right. */
   #differs = false;
   /** Until the next digest, which may come from another leader. */
@@ -156,7 +153,6 @@ export class LossWatch {
       case "replaced":
         this.#forget();
         this.#mayHaveHole = false;
-        this.#isRestored = event.by === "restore";
         return;
       default:
         return unreachable(event);
@@ -164,7 +160,7 @@ export class LossWatch {
   }
 
   #syncBegan({ lastZxid, nodeCount: znodes }: Tree, recent: readonly Txn[], saved: Zxid): void {
-    if (this.#former !== null || this.#isRestored || lastZxid <= 0n) return;
+    if (this.#former !== null || lastZxid <= 0n) return;
     // A leader proposes only when all txns of earlier epochs are committed.
     const earlier = counterOf(lastZxid) === 0n ? 0n : zxidOf(epochOf(lastZxid), 0n);
     const answered = newestAnswered(recent);
@@ -290,13 +286,11 @@ export class LossWatch {
       this.#reportDifference(former);
     }
     this.#former = null;
-    this.#isRestored = false;
   }
 
   #forget(): void {
     this.#former = null;
     this.#differs = false;
-    this.#isRestored = false;
     if (this.#served !== null) this.#served = 0n;
   }
 }

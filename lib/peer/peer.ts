@@ -55,8 +55,9 @@ import type { ArrivalRules } from "./links/lobby.ts";
 import { AuthenticatedNetwork, MemberSasl } from "./links/member_sasl.ts";
 import type { Config, Member, Membership } from "../config/config.ts";
 import { ClientHold } from "./client_hold.ts";
-import { CurrentRole } from "./current_role.ts";
+import type { CurrentRole } from "./current_role.ts";
 import { Guest, type GuestHandler } from "./guest/guest.ts";
+import { LoneServer } from "./lone_server.ts";
 import { EnsembleMember } from "./member.ts";
 import { MemoryWatch } from "./memory_watch.ts";
 import { judgeMisfits } from "./misfits.ts";
@@ -70,7 +71,6 @@ import { committedBytesMax, CommittedLog } from "../zab/serving/catch_up.ts";
 import type { RoleContext } from "./roles/role.ts";
 import { SelfTest, type SelfTestPorts } from "./self_test/self_test.ts";
 import { Visits } from "./self_test/visits.ts";
-import { StandaloneRole } from "./roles/standalone.ts";
 import {
   authOptions,
   clientNames,
@@ -196,6 +196,7 @@ export class Peer implements RoleContext {
   #guest: Guest | null = null;
   #visits: Visits | null = null;
   #current: CurrentRole | null = null;
+  #alone: LoneServer | null = null;
   #purge: Autopurge | null = null;
   #server: Server | null = null;
   /** The locks on our data directories. */
@@ -357,7 +358,7 @@ export class Peer implements RoleContext {
     for (const port of this.#clientPorts) port.listen();
     if (config.mode === "standalone") {
       this.#testSelf();
-      return this.#standAlone(this.#replica);
+      return this.#standAlone();
     }
     // The operator has told this server to trust the logs of a 3.4 server. With a snapshot, the
     // next start does not need to be told again (ZOOKEEPER-3781).
@@ -408,19 +409,10 @@ export class Peer implements RoleContext {
     this.tally("startup_txns_load_time").add(logMillis);
   }
 
-  /**
-   * Called again only after a restore: a standalone server has no other reason to change its role.
-   */
-  #standAlone(replica: Replica): void {
-    let hasSnapshot = false;
-    const current = new CurrentRole(this, {
-      next: () => current.begin(new StandaloneRole(this, hasSnapshot)),
-      ended: () => {},
-      restorePoint: (zxid) => zxid > replica.newestZxid ? zxid : replica.newestZxid,
-      restored: () => void (hasSnapshot = true),
-    });
-    this.#current = current;
-    current.begin(new StandaloneRole(this, hasSnapshot));
+  #standAlone(): void {
+    this.#alone = new LoneServer(this);
+    this.#current = this.#alone.current;
+    this.#alone.next();
   }
 
   /** If the port is in use, a standalone server ends. A member continues, as in Java. */
@@ -570,16 +562,14 @@ export class Peer implements RoleContext {
   }
 
   /**
-   * Replaces the database of this server (operations.md 3.3): disconnects its clients, writes the
-   * tree to disk, and serves again. Transactions that were proposed are logged, but not answered.
-   * `zxid` is that of the snapshot. `done` gets the zxid of the new tree, or why it is not in
-   * place.
+   * Replaces the database of a standalone server (operations.md 3.3): disconnects its clients,
+   * writes the tree to disk, and serves again. Transactions that were proposed are logged, but not
+   * answered. `zxid` is that of the snapshot. `done` gets the zxid of the new tree, or why it is
+   * not in place.
    */
   restore(tree: Tree, zxid: Zxid, done: (result: Zxid | Fault) => void): void {
-    if (this.#server === null || this.#current === null) {
-      return done(new Fault("PROTOCOL", "this server does not serve at the moment"));
-    }
-    this.#current.restore(tree, zxid, (fault) => done(fault ?? tree.lastZxid));
+    assert(this.#alone !== null, "only a standalone server restores a snapshot");
+    this.#alone.restore(tree, zxid, (fault) => done(fault ?? tree.lastZxid));
   }
 
   #halt(): void {

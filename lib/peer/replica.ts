@@ -213,7 +213,7 @@ export class Replica {
       if (fault === null) {
         this.#isStale = false;
         this.needsSnapshot = false;
-        this.losses.step({ type: "replaced", by: "sync" });
+        this.losses.step({ type: "replaced" });
       }
       done(fault);
     }, loss);
@@ -226,21 +226,17 @@ export class Replica {
   }
 
   /**
-   * Replaces our tree by that of an operator. New txns get zxids above `zxid`. No role may be using
-   * the replica. The txns that led to the old tree are no longer sent to learners.
+   * Replaces the tree of a standalone server by that of an operator. New txns get zxids above
+   * `zxid`. No role may be using the replica.
    */
   restore(tree: Tree, zxid: Zxid, done: Done): void {
-    this.hold?.closeAll("tree_replaced");
     tree.lastZxid = zxid;
     this.#tree = tree;
     this.log.clear();
-    this.losses.step({ type: "replaced", by: "restore" });
+    this.losses.step({ type: "replaced" });
     this.store.attach(tree);
     this.#handler.treeReplaced?.(zxid);
-    this.store.install("restore", (fault) => {
-      if (fault === null) this.needsSnapshot = false;
-      done(fault);
-    });
+    this.store.install("restore", done);
   }
 
   /** Reads the disk again. No write may be under way. Faults: as Store.recover. */

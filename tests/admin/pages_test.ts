@@ -485,6 +485,19 @@ describe("snapshot and restore", () => {
       assert.deepEqual(world().ask(`/commands/${name}`, BODY, method), page);
     }
   });
+  it("a member refuses a restore, whoever asks, and also without a quorum", () => {
+    for (const server of [world(), world({ restoreEnabled: false }), new World(null)]) {
+      server.member = member;
+      for (const [name, headers] of [["restore", BODY], ["rest", BODY], ["restore", {}]] as const) {
+        const [status, { error }] = server.json(name, headers, "POST") as [
+          number,
+          { error: string },
+        ];
+        assert.equal(status, 409);
+        assert.match(error, /member of an ensemble.*"zkpeer restore FILE /);
+      }
+    }
+  });
   it("are refused when disabled, or when the snapshot would lack its zxid", () => {
     const off = world({ snapshotEnabled: false, restoreEnabled: false });
     assert.deepEqual((off.json("snapshot", ANYBODY) as unknown[])[0], 503);

@@ -433,58 +433,6 @@ describe("a restore", () => {
   });
 });
 
-describe("an ensemble", () => {
-  it("restored member by member continues with the same data", async () => {
-    const dir = mkdtempSync(join(tmpdir(), "zkpeer-admin-"));
-    const ensemble = await startEnsemble({ dataDir: dir, settings: ADMIN });
-    try {
-      const [first, ...others] = ensemble.members;
-      await plant(first, 100);
-      await until(() => others.every((m) => digestOf(m) === digestOf(first)), "all are level");
-      const { bytes } = await ask(first, "/snapshot");
-      const digest = digestOf(first);
-      await plantMore(ensemble.connectString);
-      await until(() => others.every((m) => digestOf(m) === digestOf(first)), "all have it");
-      for (const member of ensemble.members) {
-        // With two followers away at once, the leader would lose its quorum.
-        const { members } = ensemble;
-        await until(() => members.every(({ peer }) => peer.server !== null), "all members serve");
-        const answer = await restore(member, bytes);
-        assert.equal(answer.status, 200, answer.text);
-      }
-      await until(
-        () => ensemble.members.every(({ peer }) => peer.server !== null),
-        "all serve again",
-      );
-      for (const member of ensemble.members) assert.equal(digestOf(member), digest);
-      const client = connect(ensemble.connectString);
-      await client.create("/afterwards", bytesOf("x"));
-      assert.equal(await client.exists("/more0"), null);
-      await client.close();
-      await until(
-        () => ensemble.members.every((m) => digestOf(m) === digestOf(first)),
-        "all are level again",
-      );
-      const times = await Promise.all(ensemble.members.map(async (member) => {
-        const { text } = await ask(member, "/monitor");
-        return Number(/"cnt_unavailable_time" : (\d+)/.exec(text)?.[1]);
-      }));
-      assert.deepEqual(times.toSorted(), [1, 2, 2], "the followers' roles ended, the leader's not");
-      const zab = await ask(first, "/zabstate");
-      assert.match(zab.text, /"zabstate" : "broadcast"/);
-    } finally {
-      await ensemble.stop();
-      rmSync(dir, { recursive: true, force: true });
-    }
-  });
-});
-
-async function plantMore(connectString: string): Promise<void> {
-  const client = connect(connectString);
-  for (let i = 0; i < 10; i++) await client.create(`/more${i}`, bytesOf("x"));
-  await client.close();
-}
-
 describe("shed_connections", () => {
   it("closes the requested percentage of connections, and refuses an invalid one", async () => {
     await inFolder(async (place) => {

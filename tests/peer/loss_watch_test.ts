@@ -240,7 +240,7 @@ describe("a snapshot that replaces a tree", () => {
     const member = new Member(ABC, { served: ABC });
     member.watch.step({ type: "digestsDiffered" });
     assert.deepEqual([member.replaceBy(ABC).foldersMax, member.said], [3, "warn: may be lost"]);
-    member.watch.step({ type: "replaced", by: "sync" });
+    member.watch.step({ type: "replaced" });
     assert.equal(member.watch.differs, false);
   });
 
@@ -306,20 +306,10 @@ describe("a member's history", () => {
     assert.deepEqual([member.said, member.watch.differs], ["error: differs", false]);
   });
 
-  it("is not judged after a restore, until the next write", () => {
-    const { watch, tree } = new Member(ABC);
-    watch.step({ type: "replaced", by: "restore" });
-    watch.step({ type: "syncBegan", tree, recent: [], saved: 0n });
-    assert.equal(watch.isUnconfirmed, false);
-    watch.step({ type: "served", tree, confirms: true });
-    watch.step({ type: "syncBegan", tree, recent: [], saved: 0n });
-    assert.equal(watch.planTruncation(tree, z(1, 1)), "copy and cut");
-  });
-
   it("that was replaced proves nothing about the next one", () => {
     for (const [served, plan] of [[ABC, "cut"], [null, "snapshot"]]) {
       const { watch, tree } = new Member(ABC, { served });
-      watch.step({ type: "replaced", by: "sync" });
+      watch.step({ type: "replaced" });
       watch.step({ type: "syncBegan", tree, recent: [], saved: 0n });
       assert.equal(watch.planTruncation(tree, z(1, 0)), plan);
     }

@@ -246,8 +246,9 @@ const ORDINARY = {
     s.remove(remove.map(({ path }) => path));
   },
   async "a restore"(s) {
-    const { peer } = s.cluster.leader() ?? s.subject;
-    const disk = new SimDisk((s.cluster.leader() ?? s.subject).storage, s.own);
+    if (s.role !== "standalone") return;
+    const { peer, storage } = s.subject;
+    const disk = new SimDisk(storage, s.own);
     const { tree } = atOnce(survey(disk, s.dirs, peer.treeOptions));
     await new Promise((done) => peer.restore(tree, tree.lastZxid, () => s.own.after(0, done)));
   },

@@ -2,7 +2,7 @@
 // one side takes and the other restores, on standalone servers and on all members of an ensemble.
 
 import assert from "node:assert/strict";
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { cpSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
@@ -13,6 +13,7 @@ import { HostNetwork } from "../../lib/host/net/network.ts";
 import { readSnapshot } from "../../lib/store/snapshot/reader.ts";
 import { TreeLoader } from "../../lib/tree/loader.ts";
 import { http, type HttpAnswer } from "../support/clients/http.ts";
+import { runHere } from "../support/fakes/io.ts";
 import {
   freePorts,
   javaUnavailable,
@@ -286,7 +287,7 @@ for (const release of RECENT_RELEASES) {
       }
     });
 
-    it("restored one by one have the same data, which a new Java member gets from us", async () => {
+    it("restored from one snapshot have the same data, which a new Java member gets from us", async () => {
       await withRestored([release, release, OURS], async (mixed, ports) => {
         await mixed.stop(1);
         mixed.wipe(1);
@@ -296,7 +297,7 @@ for (const release of RECENT_RELEASES) {
       });
     });
 
-    it("restored one by one have the same data when a Java server is the leader", async () => {
+    it("restored from one snapshot have the same data when a Java server is the leader", async () => {
       await withRestored([OURS, release, release], goOn);
     });
   });
@@ -325,15 +326,27 @@ async function withRestored(
     const more = mixed.client([2]);
     for (let i = 0; i < 20; i++) await more.create(`/later${i}`, bytesOf("x"));
     await more.close();
-    await areLevel(ports); // a member that is behind would apply old txns to the restored tree
-    for (const port of ports) {
-      const answer = await restore(port, bytes);
-      assert.equal(answer.status, 200, answer.text);
-      // Restoring a Java leader sets back its zxids. A member that is behind then would stay
-      // behind.
-      await mixed.serving([1, 2, 3]);
+    assert.equal((await restore(ports[versions.indexOf(OURS)], bytes)).status, 409);
+    const [file, restored] = [join(dir, "zk.backup"), join(dir, "restored")];
+    writeFileSync(file, bytes);
+    const { code, err } = await runHere([
+      "restore",
+      file,
+      "--to",
+      "latest",
+      "--data-dir",
+      restored,
+    ]);
+    assert.equal(code, 0, err);
+    for (const sid of mixed.sids) {
+      await mixed.stop(sid);
+      mixed.wipe(sid);
+      cpSync(join(restored, "version-2"), mixed.versionDir(sid), { recursive: true });
     }
-    assert.deepEqual(await mixed.serving([1, 2, 3]), roles, "all members keep their roles");
+    await mixed.start(1, 3);
+    await mixed.serving([1, 3]);
+    await mixed.start(2);
+    assert.deepEqual(await mixed.serving([1, 2, 3]), roles);
     const digest = digestIn(bytes);
     assert.deepEqual(await digestsOf(ports), [digest, digest, digest]);
     await work(mixed, ports);

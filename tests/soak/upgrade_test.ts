@@ -8,9 +8,10 @@ import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { after, before, describe, it } from "node:test";
 import { pathToFileURL } from "node:url";
+import { digestIdOf } from "../../lib/auth/mod.ts";
 import { VERSION } from "../../lib/base/version.ts";
 import { ownPath } from "../../lib/launch/paths.ts";
-import { connect, digestAcl, startServer } from "../../mod.ts";
+import { connect, startServer } from "../../mod.ts";
 import { scripts } from "../support/clients/install.ts";
 import { installed, kazooCommand } from "../support/clients/kazoo.ts";
 import { allWriteAgain, breaches, linesOf, startWriters } from "../support/clients/ledger.ts";
@@ -150,6 +151,8 @@ async function layOut(launch) {
     clientPort: `${clientPort}`,
     "admin.enableServer": "true",
     "admin.serverPort": `${adminPort}`,
+    // The step of upgrading.md, because the keeper protects a znode.
+    "DigestAuthenticationProvider.superDigest": digestIdOf("backup:secret"),
     maxLeaderSilence: "3000", // the last release replaces a leader early, and this one does not
     snapCount: "500", // so that each release loads snapshots and logs of the other
   });
@@ -185,9 +188,6 @@ async function upgradeAndGoBack(old) {
   await Promise.all(contenders.map((contender) => says(contender, "state: CONNECTED")));
   await allWriteAgain([keeper, ...writers]);
   const stranger = made.client(made.sids);
-  // The step of upgrading.md, because the keeper protects a znode.
-  const world = { perms: 15, id: { scheme: "world", id: "anyone" } };
-  await stranger.setAcl("/", [digestAcl("backup", "secret"), world]);
   const ring = async (text) => {
     const stat = await unbroken(() => stranger.set("/bell", text));
     await says(keeper, `heard ${text}\n`);

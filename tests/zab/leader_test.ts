@@ -878,18 +878,6 @@ describe("a leader that serves learners", () => {
     assert.deepEqual(harness.hear(3, ACK(zx(6, 0)), PONG), ["synced"]);
   });
 
-  it("does not answer a new client's sync with that of a disconnected client", () => {
-    const harness = serving();
-    harness.step({ type: "syncAsked" });
-    harness.hear(2, SYNC);
-    harness.leader.traffic.syncs.forgetOwn(); // the database is replaced, which disconnects them
-    harness.step({ type: "syncAsked" });
-    const first = harness.hear(2, PONG);
-    assert.equal(first.includes("synced"), false, first.join());
-    assert.deepEqual(harness.hear(2, PONG), ["2> SYNC 0x0", "synced"]);
-    assert.equal(harness.leader.traffic.pendingSyncs, 0);
-  });
-
   it("answers a sync before the COMMIT of a later proposal, whose ACKs prove that it still leads", () => {
     const harness = serving();
     harness.hear(2, SYNC);

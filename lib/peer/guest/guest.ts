@@ -579,14 +579,6 @@ export class Guest implements LearnerContext, Succession {
     this.#goOn();
   }
 
-  restorePoint(): Zxid {
-    return this.#context.replica.newestZxid;
-  }
-
-  restored(tree: Tree): void {
-    this.treeReplaced(tree);
-  }
-
   // ---- what the learner asks (roles/role.ts) ------------------------------------------------------
 
   get epochs(): Epochs {

@@ -5,7 +5,7 @@ import { Deque } from "../../base/deque.ts";
 import type { Zxid } from "../../base/ids.ts";
 import type { Instant, Trace } from "../../ports.ts";
 import type { Prepare } from "../../server/prepare.ts";
-import { LOCAL, type Owner, type Request } from "../../server/request.ts";
+import { LOCAL, type Request } from "../../server/request.ts";
 import { OpCode } from "../../txn/opcodes.ts";
 import type { Txn } from "../../txn/txn.ts";
 import type { MembershipChange } from "../../zab/changeover.ts";
@@ -16,7 +16,7 @@ import type { MachineLoop } from "../machine_loop.ts";
 import { ConnectedLearner } from "./connected_learner.ts";
 import { LargeWrites } from "./large_writes.ts";
 import type { MemberContext } from "./role.ts";
-import type { Pause } from "./pause.ts";
+import { Pause } from "./pause.ts";
 
 const NOTHING = new Uint8Array(0);
 
@@ -27,8 +27,6 @@ export class Ordering {
   /** Null unless the leader serves. */
   #prepare: Prepare | null = null;
   #pause: Pause | null = null;
-  /** Marks the syncs of the present clients. Those of a replaced tree get no answer. */
-  #clients: Owner = LOCAL;
   /** Requests of this server, which are ordered together at the end of the turn. */
   readonly #submitted: Request[] = [];
   /** Requests in their final order, and the size limit of each txn if it is not the usual one. */
@@ -57,7 +55,6 @@ export class Ordering {
   /** From now on, `prepare` makes the txns. */
   open(prepare: Prepare): void {
     this.#prepare = prepare;
-    this.#clients = { ...LOCAL };
   }
 
   /** The role has ended: nothing more is ordered. */
@@ -65,9 +62,9 @@ export class Ordering {
     this.#prepare = null;
   }
 
-  /** Requests wait in `pause` until {@link resume}. */
-  pause(pause: Pause): void {
-    this.#pause = pause;
+  /** Requests wait until {@link resume}. */
+  pause(): void {
+    this.#pause = new Pause();
   }
 
   resume(now: Instant): void {
@@ -79,11 +76,6 @@ export class Ordering {
   /** Keeps a request of this server for {@link orderSubmitted}. */
   submit(request: Request): void {
     this.#submitted.push(request);
-  }
-
-  /** The same for a sync, which keeps its place among the writes. */
-  submitSync(request: Request): void {
-    this.submit({ ...request, owner: this.#clients });
   }
 
   orderSubmitted(now: Instant): void {
@@ -104,7 +96,6 @@ export class Ordering {
   /** The txns up to this zxid are committed and in the tree. */
   applied(upTo: Zxid): void {
     this.#prepare?.applied(upTo);
-    this.#pause?.look();
   }
 
   order(requests: readonly Request[], now: Instant): void {
@@ -132,7 +123,6 @@ export class Ordering {
       const sizeLimit = this.#sizeLimits.shift();
       const learner = request.owner instanceof ConnectedLearner ? request.owner : null;
       if (request.op === OpCode.sync) {
-        if (learner === null && request.owner !== this.#clients) continue;
         if (txns.length > 0) loop.step({ type: "proposed", txns, change }, now);
         txns = [];
         loop.step({ type: "syncAsked", link: learner?.link }, now);

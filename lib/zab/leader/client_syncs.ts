@@ -16,12 +16,9 @@ import type { LeaderState } from "./state.ts";
 import type { LinkId } from "../election/mesh.ts";
 import { bare } from "../../wire/packets.ts";
 
-/** Stands for a link that has been closed. */
-const NO_LINK: LinkId = -1;
-
 interface Question {
   /** Null: a client of this server. */
-  link: LinkId | null;
+  readonly link: LinkId | null;
   /** The last proposal before the request. */
   readonly after: Zxid;
   /** The first round that began after the request. */
@@ -60,11 +57,6 @@ export class LeaderSyncs {
     this.#questions.push({ link, after: this.#progress.lastProposed, round });
     if (!isUnderWay) this.#begin();
     this.answer();
-  }
-
-  /** Our own clients were disconnected. Clients that connect later must not get their answers. */
-  forgetOwn(): void {
-    for (const question of this.#questions) question.link ??= NO_LINK;
   }
 
   /** A follower is served from now on. The current round may need its answer. */
