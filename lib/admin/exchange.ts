@@ -61,7 +61,7 @@ export function exchangeBytes(
 }
 
 /** With TLS, a dial can also fail after the server has accepted the connection. */
-function silenceOfDial({ message: why, detail }: Fault): Silence {
+export function silenceOfDial({ message: why, detail }: Fault): Silence {
   if (detail.isConnected === true) return TOO_SLOW;
   return { state: detail.isHandshake === true ? "closed" : "unreachable", why };
 }

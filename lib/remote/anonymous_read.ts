@@ -1,6 +1,7 @@
 // Finds out what a member's client port does with a client that has no login and no certificate.
 // A closed connection is not a refusal, because a member also closes it during an election.
 
+import { silenceOfDial } from "../admin/exchange.ts";
 import { type Silence, TOO_SLOW } from "../admin/silence.ts";
 import { ZkError } from "../client/client.ts";
 import { lossText } from "../client/session_link.ts";
@@ -11,6 +12,8 @@ import { withTlsCause } from "./tls_mismatch.ts";
 import { exchange } from "./words.ts";
 
 const ANSWER_MS: Millis = 5000;
+/** Shorter, so that a firewall is told from a member that is slow. */
+const DIAL_MS: Millis = 3000;
 /** Older releases close the connection at `whoAmI`, and log a warning. */
 const LACKS_WHO_AM_I = /^Zookeeper version: 3\.[0-6]\./;
 
@@ -47,16 +50,21 @@ export async function readAnonymously(
 
 async function read(remote: Remote, port: Address): Promise<Reception> {
   let silence = TOO_SLOW;
-  const zk = clientOf(remote, {
-    servers: [port],
-    onLost: (why, fault) => {
-      const isDown = why === "unreachable" && fault?.detail.isHandshake !== true;
-      if (why !== "silent") {
-        silence = { state: isDown ? "unreachable" : "closed", why: lossText(why, fault) };
-      }
-      zk.abandon();
+  const network: Network = {
+    listen: (...args) => remote.network.listen(...args),
+    dial: (to, _within, ...rest) => remote.network.dial(to, DIAL_MS, ...rest),
+  };
+  const zk = clientOf(
+    { ...remote, network },
+    {
+      servers: [port],
+      onLost: (why, fault) => {
+        if (why === "unreachable" && fault !== null) silence = silenceOfDial(fault);
+        else if (why !== "silent") silence = { state: "closed", why: lossText(why, fault) };
+        zk.abandon();
+      },
     },
-  });
+  );
   const clock = remote.newClock();
   clock.wakeAt(clock.now().mono + ANSWER_MS, () => zk.abandon());
   try {
