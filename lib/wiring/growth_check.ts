@@ -26,9 +26,7 @@ export async function growthComplaints(
   if (!isQuorum(new Set([...voters].filter((sid) => sid !== config.sid)))) return [];
   const why = isOfStandalone(config, tree)
     ? "a standalone server has written this data"
-    : await leadsAlone(config)
-    ? "the running server is the only member of its ensemble"
-    : null;
+    : await whyAlone(config);
   if (why === null) return [];
   return [{
     severity: "warning",
@@ -51,9 +49,14 @@ function isOfStandalone({ dataDir, dataLogDir }: Config, { lastZxid }: Tree): bo
 }
 
 /** No file says how many members an ensemble had. But its leader serves without a follower. */
-async function leadsAlone({ client, membership, sid }: Config): Promise<boolean> {
+async function whyAlone({ client, membership, sid }: Config): Promise<string | null> {
   const ports = membership.members.get(sid)?.addresses.map(({ quorumPort }) => quorumPort) ?? [];
   const isOurs = ({ port }: Address): boolean => ports.includes(port);
-  if (!listeners().some(isOurs) || socketsIn("established").some(isOurs)) return false;
-  return /^Mode: leader$/m.test(await srvrAt(client));
+  if (!listeners().some(isOurs) || socketsIn("established").some(isOurs)) return null;
+  const answer = await srvrAt(client);
+  if (/^Mode: leader$/m.test(answer)) {
+    return "the running server is the only member of its ensemble";
+  }
+  if (/^Mode: |not currently serving/m.test(answer)) return null;
+  return "the running server does not answer srvr, so it may be the only member of its ensemble";
 }

@@ -8,7 +8,6 @@ import type { TLSSocket } from "node:tls";
 import { isAnyHost } from "../base/address.ts";
 import { ExitCode, Fault } from "../base/errors.ts";
 import type { Sid } from "../base/ids.ts";
-import { VERSION } from "../base/version.ts";
 import type { Complaint, Config, Member } from "../config/config.ts";
 import { HostClock } from "../host/clock.ts";
 import { HostNetwork } from "../host/net/network.ts";
@@ -65,32 +64,24 @@ export async function nameFindings(config: Config): Promise<NameFindings | null>
   if (!config.sslQuorum) return { summary, closings: [], errors: [], warnings: [], gaps: [] };
   const checksCallers = memberNames !== null || checked.includes("client");
   const others = [...config.membership.members.values()].filter(({ sid }) => sid !== config.sid);
-  const [found, observers] = await Promise.all([
+  const [found, { observers, gaps: ofObservers }] = await Promise.all([
     lookAt(config, others),
-    checksCallers ? unlistedObservers(config) : [],
+    checksCallers ? unlistedObservers(config) : { observers: [], gaps: [] },
   ]);
   const seen = found.filter((one) => typeof one !== "string");
-  const gaps = found.filter((one) => typeof one === "string");
+  const gaps = [...found.filter((one) => typeof one === "string"), ...ofObservers];
   const complaints = await Promise.all([
     ...memberNames === null ? [] : refusalsByRule(config, memberNames, seen),
     ...seen.map((other) => refusalByName(config, checked, other)),
-    ...checked.includes("client")
-      ? (observers ?? []).map((one) => observerWarning(config, one))
-      : [],
+    ...checked.includes("client") ? observers.map((one) => observerWarning(config, one)) : [],
   ]);
-  if (observers === null) {
-    gaps.push(
-      "The leader's AdminServer did not tell its observers, so those that are not listed were not " +
-        `seen. They may need their names in ${ALLOWED_KEY}.`,
-    );
-  }
   if (checksCallers && hasStoreForDialling(config)) {
     gaps.push("The certificates with which the others dial were not seen.");
   }
   if (memberNames !== null) gaps.push(...gapOfOwnHost(config, memberNames, seen));
   const closings = memberNames === null
     ? []
-    : await closingsOf(config, memberNames, seen, observers ?? []);
+    : await closingsOf(config, memberNames, seen, observers);
   const of = (severity: Complaint["severity"]): Complaint[] =>
     complaints.flatMap((one) => one?.severity === severity ? one : []);
   return { summary, closings, errors: of("error"), warnings: of("warning"), gaps };
@@ -134,7 +125,7 @@ function refusalsByRule(config: Config, names: MemberNames, seen: readonly Seen[
     const others = seen.filter((other) => refuses(names, other.certificate, certificate));
     if (others.length === 0) return [];
     const who = others.map(({ sid }) => `server.${sid}`).join(" and ");
-    const message = `with zkpeer ${VERSION}, ${who} would refuse ${whom}`;
+    const message = `with this release, ${who} would refuse ${whom}`;
     return { ...about, severity: "warning", exitCode: ExitCode.doubt, message };
   });
 }
@@ -236,14 +227,14 @@ async function withName({ quorumTls }: Config, address: string): Promise<string[
 
 // ---- what the running ensemble shows ----------------------------------------------------------
 
-/** For each member, what it shows or why that is not known. */
-function lookAt(config: Config, members: readonly Member[]): Promise<(Seen | string)[]> {
+/** What each member shows, and what is not known of it. */
+async function lookAt(config: Config, members: readonly Member[]): Promise<(Seen | string)[]> {
   const quorumTls = { ...config.quorumTls, hostnameVerification: false };
   // With port unification, our rule does not apply either.
   const lenient = serverSecurity({ ...config, quorumTls, portUnification: true }, () => {}).members;
   const logins = memberSaslOptions(config);
   const sasl = logins && new MemberSasl(logins, new HostRandom(), kerberosOf(config));
-  return Promise.all(members.map(async (member) => {
+  const found = await Promise.all(members.map(async (member) => {
     const seen: Seen[] = [];
     const security: SocketSecurity = {
       accept: (socket) => void socket.destroy(),
@@ -263,8 +254,12 @@ function lookAt(config: Config, members: readonly Member[]): Promise<(Seen | str
     const { fault } = await new Promise<Knocked>((done) =>
       knockAtAny(knockAtElectionPort, ports, to, ANSWER_MS, done)
     );
-    return seen.at(0) ?? `The names of server.${member.sid} were not compared: ${fault?.message}.`;
+    const who = `server.${member.sid}`;
+    if (seen.length === 0) return [`The names of ${who} were not compared: ${fault?.message}.`];
+    if (fault === null) return [seen[0]];
+    return [seen[0], `It is unknown whether ${who} admits this member: ${fault.message}.`];
   }));
+  return found.flat();
 }
 
 interface Observer {
@@ -272,12 +267,19 @@ interface Observer {
   readonly address: string;
 }
 
-/** Null: the leader was not found. */
-async function unlistedObservers(config: Config): Promise<Observer[] | null> {
+const notSeen = (whose: string): string =>
+  `${whose} did not tell its observers, so those that are not listed were not seen. They may need ` +
+  `their names in ${ALLOWED_KEY}.`;
+
+/** Observers are with the leader, or with any follower that has an `observerMasterPort`. */
+async function unlistedObservers(
+  config: Config,
+): Promise<{ observers: Observer[]; gaps: string[] }> {
+  const ofLeader = notSeen("The leader's AdminServer");
   const { membership: { members }, adminAddress, adminPort: port } = config;
-  if (!config.adminEnabled) return null;
+  if (!config.adminEnabled) return { observers: [], gaps: [ofLeader] };
   const remote = hostRemote();
-  const answers = await Promise.all([...members.values()].map(async ({ sid, addresses }) => {
+  const answers = await Promise.all([...members.values()].map(async ({ sid, addresses, role }) => {
     const isBound = sid === config.sid && !isAnyHost(adminAddress);
     const admin = { host: isBound ? adminAddress : addresses[0].host, port };
     const [leader, observers] = await Promise.all(["leader", "observers"].map(async (name) => {
@@ -285,14 +287,19 @@ async function unlistedObservers(config: Config): Promise<Observer[] | null> {
       return typeof body === "string" ? pageOf(body) : null;
     }));
     const isLeader = observers !== null && String(leader?.is_leader) === "true";
-    return { isLeader, rows: observers === null ? [] : partsOf(observers) };
+    const isMissed = observers === null && config.observerMasterPort !== 0 && role !== "observer";
+    return { sid, isLeader, isMissed, rows: observers === null ? [] : partsOf(observers) };
   }));
-  if (!answers.some(({ isLeader }) => isLeader)) return null;
+  const gaps = answers.some(({ isLeader }) => isLeader)
+    ? answers.flatMap(({ sid, isMissed }) =>
+      isMissed ? notSeen(`The AdminServer of server.${sid}`) : []
+    )
+    : [ofLeader];
   const listed = [...members.keys()].map(String);
   const found = new Map<string, Observer>();
   for (const { sid, remote_socket_address: at } of answers.flatMap(({ rows }) => rows)) {
     if (typeof sid !== "string" || typeof at !== "string" || listed.includes(sid)) continue;
     found.set(sid, { sid, address: at.replace(/^.*\/\[?|\]?:\d+$/g, "") });
   }
-  return [...found.values()];
+  return { observers: [...found.values()], gaps };
 }

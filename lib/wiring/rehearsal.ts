@@ -49,7 +49,7 @@ export interface Rehearsal {
   readonly loaded: Loaded | null;
   /** What the start would log as a warning or an error. */
   readonly notes: readonly Note[];
-  /** What the running server had before the files were read; null if it has not told. */
+  /** What the running server had before the files were read; null if it has not told that twice. */
   readonly served: Served | null;
   /** What would end the start, or make it lose data. */
   readonly failure: { readonly fault: Fault; readonly exitCode: number } | null;
@@ -88,6 +88,8 @@ export async function rehearse(
       !isEpochStart(after);
     const pauseMs = isLess ? pauses.shift() : isMoving || isOutdated ? 0 : undefined;
     if (pauseMs === undefined || tries === TRIES_MAX) {
+      // Without the second answer, the numbers of znodes and the digests were not compared.
+      if (after === null && !isLess) run.served = null;
       if (run.failure === null) await run.listen(taken);
       return run;
     }
@@ -130,7 +132,7 @@ class Run implements Rehearsal {
   loaded: Loaded | null = null;
   readonly notes: Note[] = [];
   failure: Rehearsal["failure"] = null;
-  readonly served: Served | null;
+  served: Served | null;
   readonly #config: Config;
   readonly #disk: Disk;
   readonly #listens: { at: Address; ready: (bound: Address | Fault) => void }[] = [];

@@ -21,8 +21,8 @@ export async function servedAt(at: HostPort | null, config: Config): Promise<Ser
   const ask = (request: string): Promise<string> => srvrAt(at, request, config);
   const facts = readFacts(await ask("srvr"));
   if (facts.state !== "serving" || (facts.role === "observer" && !config.syncEnabled)) return null;
-  const mark = facts.isZkpeer ? treeMarkIn(await ask(outlookRequest(null))) : null;
-  return mark ?? { zxid: facts.zxid, znodes: facts.znodes, digest: null };
+  if (facts.isZkpeer) return treeMarkIn(await ask(outlookRequest(null)));
+  return { zxid: facts.zxid, znodes: facts.znodes, digest: null };
 }
 
 export const isEpochStart = ({ zxid }: Served): boolean => zxid > 0n && counterOf(zxid) === 0n;

@@ -156,6 +156,8 @@ describe("a rehearsal with TLS between the members", () => {
       RegExp(`^warning: .*observer 77 at 127.0.0.9, .*unless.*${KEY}`, "m"),
     );
     assert.match((await rehearse([ONE, TWO, THREE])).said, /not listed were not seen/);
+    const masters = await rehearse([ONE, TWO, THREE], ["observerMasterPort=2191"], observers);
+    assert.deepEqual(masters.said.match(/(?<=AdminServer of server.)\d(?= did not)/g), ["1", "3"]);
   });
 
   it("says whose certificate it could not see", async () => {

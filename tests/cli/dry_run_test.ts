@@ -6,13 +6,17 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import * as fs from "node:fs";
 import { createServer } from "node:http";
+import { createServer as createTcpServer } from "node:net";
 import process from "node:process";
 import { describe, it } from "node:test";
 import { changedDefaults, isNewerThanKnown } from "../../lib/cli/serve/java_defaults.ts";
 import { loadConfig } from "../../lib/config/config.ts";
 import { KEYS } from "../../lib/config/keys_access.ts";
 import { isSecurity, mayConcernSecurity } from "../../lib/config/security_names.ts";
+import { rehearse as rehearseStart } from "../../lib/wiring/rehearsal.ts";
+import { servedAt } from "../../lib/wiring/served_data.ts";
 import { digestAcl } from "../../mod.ts";
+import { defaultConfig } from "../support/default_config.ts";
 import { fakeIo, runHere } from "../support/fakes/io.ts";
 import { freePorts } from "../support/servers/java.ts";
 import { BIN, scriptEnv } from "../support/servers/plain_user.ts";
@@ -75,11 +79,16 @@ it(
         const [ofReach] = await closed(...adminAt(older, "0.0.0.0"));
         assert.match(
           ofReach,
-          /snapshot, restore.* the client port listens on another address; log/,
+          /snapshot, restore.* the client port listens on another address; configure the super/,
         );
+        const readOnly = [{ perms: 1, id: { scheme: "world", id: "anyone" } }];
+        await (await place.client()).create("/notice", "", { acl: readOnly });
+        const [ofChanges, ...more] = await closed(...adminAt(older));
+        assert.match(ofChanges, /snapshot, restore, set_trace_mask.* some znodes are protected/);
+        assert.deepEqual(more, []);
         await (await place.client()).create("/vault", "", { acl: [digestAcl("ann", "pw")] });
-        const [pages, words] = await closed(...adminAt(older));
-        assert.match(pages, /snapshot, restore.* some znodes are protected; log in as an admin/);
+        const [pages, words] = await closed(...adminAt(older), "-DsuperUser=ann");
+        assert.match(pages, /snapshot, restore, dump.* are protected; log in as the super user/);
         assert.match(words, /the paths in the answer to dump +some znodes are protected/);
         assert.deepEqual(await closed(...adminAt(own)), []);
       } finally {
@@ -87,6 +96,74 @@ it(
       }
     }),
 );
+
+it("a rehearsal takes no silence of the AdminServer for a good answer", { skip }, async () => {
+  const [port] = await freePorts(1);
+  const admin = { "admin.serverAddress": "127.0.0.1", "admin.serverPort": `${port}` };
+  await inPlace({ ...admin, "admin.enableServer": "true" }, async (place) => {
+    await place.start({ args: ["-Dadmin.enableServer=false"] }).waitServing();
+    await (await place.client()).create("/vault", "", { acl: [digestAcl("ann", "pw")] });
+    assert.deepEqual(partOf((await rehearse(place)).said, "close"), [], "nothing listens");
+    const ROWS = [
+      ["slow", (answer) => setTimeout(() => answer.end("{}"), 2500), false],
+      ["closed", (answer) => answer.destroy(), true],
+      ["failing", (answer) => answer.writeHead(500).end(), true],
+    ];
+    for (const [how, respond, isGap] of ROWS) {
+      const server = createServer((_, answer) => respond(answer)).listen(port, "127.0.0.1");
+      const { said } = await rehearse(place).finally(() => once(server.close(), "close"));
+      assert.match(partOf(said, "close")[0], /snapshot, restore, dump/, how);
+      assert.equal(/^The commands of the AdminServer .* were not compared/m.test(said), isGap, how);
+    }
+  });
+});
+
+it(
+  "a rehearsal doubts if it cannot read the flags of the running server",
+  { skip },
+  () =>
+    inPlace({}, async (place) => {
+      const file = `${place.dir}/flags`;
+      fs.writeFileSync(file, "-Dzookeeper.ssl.crl=true");
+      await place.start({ before: `export JVMFLAGS=@${file}` }).waitServing();
+      fs.rmSync(file);
+      const { code, said } = await rehearse(place);
+      assert.equal(code, 5, said);
+      assert.match(
+        said,
+        /the arguments in .*flags [^]*^Some flags of the running server could not/m,
+      );
+    }),
+);
+
+it("a rehearsal has compared no data if the server answers only once", () =>
+  inPlace({}, async ({ dataDir }) => {
+    const config = defaultConfig({ clientPort: 0, dataDir });
+    const state = { zxid: 0n, znodes: 1, digest: null };
+    for (const second of [state, null]) {
+      const answers = [state, second];
+      const { served, failure } = await rehearseStart(
+        config,
+        [],
+        () => Promise.resolve(answers.shift()),
+      );
+      assert.deepEqual([served, failure], [second, null]);
+    }
+  }));
+
+it("a zkpeer that gives srvr but not its digest has not told its data", async () => {
+  const srvr = "Zookeeper version: 3.9.6-zkpeer\nLatency min/avg/max: 0/0/0\nConnections: 1\n" +
+    "Outstanding: 0\nZxid: 0x5\nMode: standalone\nNode count: 7\n";
+  const tree = "Tree: zxid=0x5 znodes=7 digest=9 fitsLeader=null\n";
+  for (const [more, served] of [[tree, { znodes: 7, digest: 9n }], ["", null]]) {
+    const server = createTcpServer((link) => link.once("data", () => link.end(srvr + more)));
+    await once(server.listen(0, "127.0.0.1"), "listening");
+    const at = { host: "127.0.0.1", port: server.address().port };
+    const told = await servedAt(at, defaultConfig({ clientPort: 0, dataDir: "/data" }))
+      .finally(() => server.close());
+    assert.deepEqual(told && { znodes: told.znodes, digest: told.digest }, served);
+  }
+});
 
 it(
   "a rehearsal says so if it cannot see the sockets of the server",

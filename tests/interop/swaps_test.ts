@@ -82,5 +82,8 @@ it("swapping.md shows what rehearsals print", { skip }, async () => {
   });
   // cli/member_names_test.ts compares this one, because it has members with TLS.
   page.sample("A swap would close").isCompared = true;
+  // cli/dry_run_names_test.ts and interop/closings_test.ts compare these.
+  page.sample("error: this member").isCompared = true;
+  page.sample("the AdminServer's restore").isCompared = true;
   page.assertAllCompared();
 });

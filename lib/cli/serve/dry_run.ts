@@ -28,7 +28,7 @@ import type { CliIo } from "../frame/io.ts";
 import { warningsTo } from "../frame/saved_state.ts";
 import { closingsOf } from "./closings.ts";
 import { changedDefaults, isNewerThanKnown } from "./java_defaults.ts";
-import { argumentsOf, type Loss, lossesOf, worstFirst } from "./losses.ts";
+import { argumentsOf, isUnread, type Loss, lossesOf, worstFirst } from "./losses.ts";
 import { settleMemory } from "./memory.ts";
 import type { ServeOptions } from "./options.ts";
 import { portChanges } from "./port_changes.ts";
@@ -68,7 +68,7 @@ export async function dryRun(options: ServeOptions, io: CliIo): Promise<number> 
     : changedDefaults(config, release, javaFlags, own !== null);
   const flags = lossesOf(config, pid, options.readsScripts, io, isJava);
   const changes = worstFirst([...flags, ...ports, ...defaults]);
-  const closed = running === null || loaded === null ? [] : await closingsOf(config, loaded.tree);
+  const commands = running && loaded && await closingsOf(config, loaded.tree, running, own);
 
   const show = (rows: readonly (Row | Loss)[], indent = ""): string =>
     columns(rows.map(([name, text]) => [readable(name), readable(text)]), indent);
@@ -84,7 +84,7 @@ export async function dryRun(options: ServeOptions, io: CliIo): Promise<number> 
   if (isNewer) note("warn", "serve", newerText(release));
   for (const line of [...notes, ...ofMemory]) note(...line);
   printComplaints(io, warnings);
-  section("A swap would close:", [...closed, ...names?.closings ?? []]);
+  section("A swap would close:", [...commands?.closed ?? [], ...names?.closings ?? []]);
   section("A swap would lose:", changes.filter((change) => !opened.includes(change)));
   io.stdout.write(show([
     ["settings", `${config.configPath ?? "no file"}: ${roleOf(config)}`],
@@ -94,7 +94,12 @@ export async function dryRun(options: ServeOptions, io: CliIo): Promise<number> 
     ...names === null ? [] : [["members' ports", names.summary] as const],
     ...loaded === null ? [] : factsOf(loaded, config),
   ]));
-  const gaps = [...gapsOf(running, own !== null, served), ...names?.gaps ?? []];
+  const gaps = [
+    ...gapsOf(running, own !== null, served),
+    ...flags.some(isUnread) ? ["Some flags of the running server could not be read."] : [],
+    ...commands?.gaps ?? [],
+    ...names?.gaps ?? [],
+  ];
   if (gaps.length > 0) io.stdout.write(`\n${gaps.join("\n")}\n`);
   if (failure !== null || errors.length > 0) {
     io.stdout.write("\nThe rehearsal has failed; see the errors at the top.\n");

@@ -106,7 +106,7 @@ export function lossesOf(
     lose(flag, `only the running server has it; ${howToSet(key)}`, "security");
   }
   // The other direction: an option, a variable or a flag of ours that the running server lacks.
-  const knowsFlags = isJava && pid !== null && !losses.some(([, fate]) => fate === UNREAD);
+  const knowsFlags = isJava && pid !== null && !losses.some(isUnread);
   for (const { key, isSet, value, source } of knowsFlags ? effective : []) {
     const line = inFile.find((entry) => entry.key === key.name);
     const isOfFile = line !== undefined && source.endsWith(line.where);
@@ -120,6 +120,8 @@ export function lossesOf(
   return worstFirst(losses.filter(([, , weight]) => isJava || !/tool|routine/.test(weight)))
     .filter(([what], at, all) => all.findIndex(([other]) => other === what) === at);
 }
+
+export const isUnread = ([, fate]: Loss): boolean => fate === UNREAD;
 
 export const worstFirst = (losses: readonly Loss[]): Loss[] =>
   losses.toSorted((a, b) => WEIGHTS.indexOf(a[2]) - WEIGHTS.indexOf(b[2]));
@@ -141,7 +143,12 @@ function flagsOfZkpeer(pid: number, unread: (what: string) => void): readonly st
   const lines = wordsOf(pid, "environ");
   if (lines.length === 0) unread("the variables of the running server");
   const env = Object.fromEntries(lines.map((line) => line.split(/=(.*)/s)));
-  return readFlags(env, null, (path) => fileOfProcess(pid, path), new Report()).words;
+  const read = (path: string): string | null => {
+    const text = fileOfProcess(pid, path);
+    if (text === null) unread(`the arguments in ${path}`);
+    return text;
+  };
+  return readFlags(env, null, read, new Report()).words;
 }
 
 /** The arguments of a JVM, with those of its variables and files. The last one counts. */

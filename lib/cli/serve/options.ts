@@ -101,7 +101,7 @@ Exit codes: 1 unexpected error, 2 arguments or configuration,
   1 if the free memory is too small to find out, 2 for an unknown key that
   may concern security and for a member whose certificate would be refused
   for its names, or 5 if the server would start, but something was not
-  compared, a swap would open something, or others would refuse its
+  compared, a swap would open something, or another member would refuse a
   certificate.`,
 };
 
