@@ -27,6 +27,11 @@ const STRAINED = [
   [3143, {}, "the voter that an oracle does not favour dies after its vote"],
   [30, LATE, "the log volumes of a quorum are late"],
   [39, LATE, "a message to a restored member is late"],
+  [
+    7015,
+    { ...LATE, java: true, reconfig: true },
+    "the followers that a Java sync has asked are gone",
+  ],
 ];
 
 describe("an ensemble under a seed", () => {

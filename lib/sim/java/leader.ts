@@ -89,7 +89,7 @@ interface Question {
   readonly handler: Handler | null;
   readonly after: Zxid;
   /** The PING that each follower must answer. */
-  readonly marks: ReadonlyMap<Handler, number>;
+  readonly marks: Map<Handler, number>;
 }
 
 interface Serving {
@@ -402,6 +402,9 @@ export class JavaLeader implements JavaRole, Backend {
     handler.stage = "serving";
     handler.heardAt = this.#now();
     handler.post(bare(PacketType.UPTODATE, -1n));
+    // The followers that an open sync has asked may be gone.
+    if (handler.isObserver) return;
+    for (const { marks } of this.#questions) marks.set(handler, handler.pinged + 1);
   }
 
   // ---- serving --------------------------------------------------------------------------------------
