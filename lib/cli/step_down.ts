@@ -30,8 +30,8 @@ export const stepDown = command({
     },
   },
   more: "The leader must be a zkpeer with an AdminServer. If the ensemble hides anything, " +
-    "name localhost on the leader's machine, or be the super user: by --key-store, or by " +
-    "--auth, also for a user of the JAAS file. " +
+    "name localhost on the leader's machine, or log in as the super user. The password of --sasl " +
+    "is sent only over TLS; give it with --auth to send it in the clear. " +
     "The exit code is 0 only when the wanted member leads.",
   async run(options, io, words) {
     const end = (code: number, text: string): number => {

@@ -44,8 +44,9 @@ export const top = command({
     json: { excludes: "once", help: "print all rows as JSON and end" },
     ...ENSEMBLE_OPTIONS,
   },
-  more: "zkpeer members need their AdminServer. If the ensemble hides anything, the caller must " +
-    "be the super user: by --key-store, or by --auth, also for a user of the JAAS file. " +
+  more: "zkpeer members need their AdminServer. If the world may not read every znode, log in as " +
+    "the super user. The password of --sasl is sent only over TLS or to localhost; give it with " +
+    "--auth to send it in the clear. " +
     "Java members tell only their connections. " +
     "The exit code is 0 if every member has told what it can, and else 1.",
   async run(options, io, words) {
@@ -54,6 +55,7 @@ export const top = command({
     const reader = new UsageReader(target, options.timeout);
     const caller = {
       digest: target.digest,
+      sasl: target.sasl,
       hasCertificate: options["key-store"] !== null,
       advice: "log in with --auth or --key-store",
     };

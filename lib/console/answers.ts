@@ -7,7 +7,7 @@ import { isZkError } from "../client/errors.ts";
 import type { UsageRefusal } from "../peer/operators/admin.ts";
 import type { Millis } from "../ports.ts";
 import type { Monitor } from "../remote/monitor.ts";
-import { type Remote, usesTls, withSession } from "../remote/remote.ts";
+import { type Login, type Remote, usesTls, withSession } from "../remote/remote.ts";
 import { busiestFirst, SessionRates } from "../remote/session_rates.ts";
 import type { Target } from "../remote/target.ts";
 import { UsageReader } from "../remote/usage.ts";
@@ -32,10 +32,14 @@ const VISITS_MAX = 4;
 const SESSION_ROWS = 200;
 const USAGE_ROWS = 15;
 const USAGE_SECONDS = 10;
-/** Without any login, the members would judge the console's address. This one has no rights. */
-const ANONYMOUS = { user: "console-visitor", password: "none" };
 /** A server accepts every digest login, so nobody can tell which of the two it is. */
 const MAY_BE_WRONG = "the password is wrong, or this user lacks the right";
+
+/** Has both keys, so that they replace the console's own logins. */
+const loginsOf = (login: Question["login"]): Record<"digest" | "sasl", Login | undefined> => ({
+  digest: login?.scheme === "digest" ? login : undefined,
+  sasl: login?.scheme === "sasl" ? login : undefined,
+});
 
 /** A question that gets no answer, with the status of HTTP. */
 export class Declined extends Error {
@@ -117,20 +121,19 @@ export class Answerer {
 
   /** The members check the visitor's login at each question. */
   async #usageFor({ login }: Question, usageRefusal?: UsageRefusal): Promise<UsageView> {
-    const digest = login?.scheme === "digest" ? login : ANONYMOUS;
-    const refusal = usageRefusal?.(`digest ${digest.user}:${digest.password}`);
+    const refusal = usageRefusal?.(login ? `digest ${login.user}:${login.password}` : "ip");
     const { members } = await this.#status();
     const advice = login === null ? "log in above" : "try another login";
-    const caller = { digest, hasCertificate: false, advice, refusal };
+    const caller = { ...loginsOf(login), hasCertificate: false, advice, refusal };
     const usage = await this.#counted(() =>
       this.#usage.read(members, this.#monitor.serving, caller, USAGE_SECONDS)
     );
     const tables = tablesOf(usage).map((one) => ({ ...one, rows: one.rows.slice(0, USAGE_ROWS) }));
     const gaps = gapsOf(usage);
     if (login !== null && gaps.some((gap) => gap.endsWith(`(${advice})`))) {
-      const why = digest === login
+      const why = login.scheme === "digest"
         ? MAY_BE_WRONG
-        : "an AdminServer takes no SASL login, so use digest";
+        : `${MAY_BE_WRONG}, or an AdminServer lacks TLS; with digest, the password is sent without it`;
       gaps.unshift(readable(`${doesNotOpen(login, "the accounts")}: ${why}`));
     }
     return { summary: summaryOf(usage), gaps, tables };
@@ -157,11 +160,7 @@ export class Answerer {
     const servers = this.#monitor.serving.filter(({ isLagging, isAhead }) => !isLagging && !isAhead)
       .map(({ probe }) => probe.place.client);
     if (servers.length === 0) throw new Declined(503, "no member serves clients");
-    const remote: Remote = {
-      ...this.#target,
-      sasl: login?.scheme === "sasl" ? login : undefined,
-      digest: login?.scheme === "digest" ? login : undefined,
-    };
+    const remote: Remote = { ...this.#target, ...loginsOf(login) };
     const options = { servers, root: this.#target.root, readOnly: true };
     try {
       return await this.#counted(() =>

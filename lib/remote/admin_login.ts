@@ -1,11 +1,11 @@
 // The login for a guarded command of an AdminServer, and when a password must not be sent to it.
 
 import type { Address, Network } from "../ports.ts";
-import { type Remote, usesTls } from "./remote.ts";
+import { type Login, type Remote, usesTls } from "./remote.ts";
 
 /**
- * The value of the header `Authorization`: the password, else the certificate, else the caller's
- * address. `network` is the one on which this AdminServer answers.
+ * The value of the header `Authorization`: the digest password, else the certificate, else the SASL
+ * password, else the caller's address. `network` is the one on which this AdminServer answers.
  */
 export function adminLogin(
   remote: Remote,
@@ -13,14 +13,21 @@ export function adminLogin(
   network: Network,
   hasCertificate: boolean,
 ): string | { readonly why: string } {
-  const { digest } = remote;
+  const { digest, sasl } = remote;
   const isClear = network === remote.plainNetwork;
-  if (digest && isClear && usesTls(remote) && !/^(127\.[\d.]+|::1|localhost)$/.test(admin.host)) {
-    return { why: "its AdminServer has no TLS, so the password would travel in the clear" };
+  const isExposed = isClear && !/^(127\.[\d.]+|::1|localhost)$/.test(admin.host);
+  if (digest) {
+    if (isExposed && usesTls(remote)) {
+      return { why: "its AdminServer has no TLS, so the password would travel in the clear" };
+    }
+    return headerOf(digest) ??
+      { why: "an AdminServer takes only logins of printable ASCII without spaces" };
   }
-  const password = digest && `${digest.user}:${digest.password}`;
-  if (/[^!-~]/.test(password ?? "")) {
-    return { why: "an AdminServer takes only logins of printable ASCII without spaces" };
-  }
-  return password ? `digest ${password}` : hasCertificate && !isClear ? "x509" : "ip";
+  if (hasCertificate && !isClear) return "x509";
+  // SASL never shows the password to the network, so its user does not expect that.
+  return (sasl && !isExposed ? headerOf(sasl) : null) ?? "ip";
+}
+
+function headerOf({ user, password }: Login): string | null {
+  return /[^!-~]/.test(user + password) ? null : `digest ${user}:${password}`;
 }

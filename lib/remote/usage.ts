@@ -20,6 +20,7 @@ import { adminOf, askAdmin, countdown } from "./words.ts";
 
 export interface Caller {
   readonly digest: Login | undefined;
+  readonly sasl: Login | undefined;
   readonly hasCertificate: boolean;
   /** How this caller can give a login. */
   readonly advice: string;
@@ -119,7 +120,7 @@ export class UsageReader {
     const found = await this.#findAdmin(seen);
     if (typeof found === "string") return found;
     const { admin, network } = found;
-    const remote = { ...this.#remote, digest: caller.digest };
+    const remote = { ...this.#remote, digest: caller.digest, sasl: caller.sasl };
     const login = adminLogin(remote, admin, network, caller.hasCertificate);
     if (typeof login !== "string") return login.why;
     const request = { page: `usage?seconds=${seconds}`, login, within: this.#within };

@@ -4,6 +4,9 @@
 import assert from "node:assert/strict";
 import { Buffer } from "node:buffer";
 import { execFileSync } from "node:child_process";
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
 import { describe, it } from "node:test";
 import { allowedWords } from "../../lib/admin/four_letter.ts";
 import { ROUTES } from "../../lib/admin/routes.ts";
@@ -13,7 +16,7 @@ import { connect, digestAcl, startServer } from "../../mod.ts";
 import { http } from "../support/clients/http.ts";
 import { runHere } from "../support/fakes/io.ts";
 import { fourLetter, freePorts } from "../support/servers/java.ts";
-import { becomes, findableEnsemble } from "../support/status.ts";
+import { becomes, findableEnsemble, startConsole } from "../support/status.ts";
 
 const ADMIN = [
   "admin.enableServer=true",
@@ -221,6 +224,44 @@ describe("a caller without rights", () => {
     assert.doesNotMatch(text, PLANTED);
     assert.match(text, /the client port listens on another address, so only an administrator/);
   });
+});
+
+it("top and the console admit the SASL super user, and no other user of the JAAS file", async () => {
+  const dir = mkdtempSync(join(tmpdir(), "zkpeer-jaas-"));
+  await using _ = {
+    [Symbol.asyncDispose]: () => Promise.resolve(rmSync(dir, { recursive: true })),
+  };
+  const module = "org.apache.zookeeper.server.auth.DigestLoginModule required";
+  writeFileSync(join(dir, "jaas"), `Server { ${module} user_boss="pw" user_ann="pw"; };`);
+  const jaas = `java.security.auth.login.config=${join(dir, "jaas")}`;
+  await using server = await startServer({ settings: [...ADMIN, jaas, "superUser=boss"] });
+  await using _zk = await plant(server.connectString);
+  const at = [server.connectString, "--admin-port", `${server.adminPort}`, "--timeout", "30"];
+  await using site = await startConsole(...at, "--sasl", "boss:pw");
+  const consoles = [site.port, server.adminPort];
+  for (
+    const [user, password, isShown] of [["boss", "pw", true], ["boss", "no", false], [
+      "ann",
+      "pw",
+      false,
+    ]]
+  ) {
+    for (const [option, scheme] of [["--auth", "digest"], ["--sasl", "sasl"]]) {
+      const texts = [(await runHere(["top", ...at, option, `${user}:${password}`])).out];
+      for (const port of consoles) {
+        texts.push(
+          (await askConsole(port, { ask: "usage", login: { scheme, user, password } })).text,
+        );
+      }
+      assert.deepEqual(
+        texts.map((text) => PLANTED.test(text)),
+        [isShown, isShown, isShown],
+        `${option} ${user}`,
+      );
+    }
+  }
+  const { text } = await askConsole(site.port, { ask: "usage" });
+  assert.doesNotMatch(text, PLANTED, "the console does not lend its own login");
 });
 
 describe("an ensemble", () => {

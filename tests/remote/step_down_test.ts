@@ -16,11 +16,11 @@ const admin = ({ port = 2181, voters = VOTERS, answer = DONE } = {}) => (request
 const PASSWORD = { user: "ann", password: "secret" };
 
 /** `plain` and `tls` have the sides of the ports. Without `tls`, the caller has no stores. */
-async function ask({ plain = {}, tls, digest, host = "h1", ...asked }) {
+async function ask({ plain = {}, tls, digest, sasl, host = "h1", ...asked }) {
   const time = new FakeTime();
   const plainNetwork = fakeNetwork(time, ({ port }) => plain[port] ?? REFUSED);
   const network = tls ? fakeNetwork(time, ({ port }) => tls[port] ?? (() => "")) : plainNetwork;
-  const remote = { network, plainNetwork, digest, newClock: time.newClock };
+  const remote = { network, plainNetwork, digest, sasl, newClock: time.newClock };
   const { kind, why } = await time.finish(askToStepDown(remote, {
     leader: placeOf(1n, host),
     adminPorts: [8080],
@@ -56,6 +56,35 @@ describe("a request to step down", () => {
     ],
     ["has the password without TLS on this machine", {
       ...{ plain: own, tls: {}, digest: PASSWORD, host: "127.0.0.1" },
+    }, "8080 step_down digest ann:secret"],
+    [
+      "has the SASL password over TLS",
+      { tls: own, sasl: PASSWORD },
+      "8080 step_down digest ann:secret",
+    ],
+    [
+      "has the SASL password on this machine",
+      { plain: own, sasl: PASSWORD, host: "127.0.0.1" },
+      "8080 step_down digest ann:secret",
+    ],
+    [
+      "never has the SASL password in the clear",
+      { plain: own, sasl: PASSWORD },
+      "8080 step_down ip",
+    ],
+    ["has no SASL password that a header cannot hold", {
+      tls: own,
+      sasl: { user: "ann", password: "a b" },
+    }, "8080 step_down ip"],
+    ["prefers the certificate to the SASL password", {
+      tls: own,
+      sasl: PASSWORD,
+      hasCertificate: true,
+    }, "8080 step_down x509"],
+    ["prefers the digest password to the SASL one", {
+      tls: own,
+      sasl: { user: "bob", password: "b" },
+      digest: PASSWORD,
     }, "8080 step_down digest ann:secret"],
     ["goes to the port that is the leader's", {
       plain: { 1: admin({ port: 2182 }), 2: admin({ voters: [] }), ...own },
