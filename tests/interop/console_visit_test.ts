@@ -7,6 +7,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
 import { setTimeout as wait } from "node:timers/promises";
+import { digestIdOf } from "../../lib/auth/mod.ts";
 import { hex } from "../../lib/base/ids.ts";
 import { startChild } from "../../lib/launch/child.ts";
 import { connect, digestAcl, part } from "../../mod.ts";
@@ -30,6 +31,7 @@ describe("a visit to the console", { skip }, () => {
   before(async () => {
     dir = mkdtempSync(join(tmpdir(), "zkpeer-visit-"));
     const args = ["--base-port", "0", "--dir", dir, "--java", "1", "--java-version", "3.9.5"];
+    args.push("--set", `DigestAuthenticationProvider.superDigest=${digestIdOf(`${ALICE}:pw`)}`);
     ensemble = startChild([...zkpeerCommand(), "ensemble", ...args, "--set", "forceSync=no"], {
       logFile: join(dir, "ensemble.log"),
     });
@@ -234,8 +236,8 @@ describe("a visit to the console", { skip }, () => {
     await tab("top");
     await page.shows("#top-gaps li", `the login ${ALICE} does not open`);
     assert.doesNotMatch(await textOf("main"), /secret|log in above/);
-    await logIn(ALICE, "pw", "sasl");
-    await page.shows("#top-gaps", "takes no SASL login");
+    await logIn(ALICE, "wrong", "sasl");
+    await page.shows("#top-gaps", "or an AdminServer lacks TLS");
   });
 
   it("has one login for Tree and Top, and forgets what that opened at the logout", async () => {
