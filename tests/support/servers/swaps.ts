@@ -20,6 +20,7 @@ export const TRAITS = ["leader", "follower", "no admin", "only TLS", "only IPv6"
 
 const HOSTS = ["127.0.0.1", "127.0.0.2", "::1"];
 const NO_DATA = /^The data of the running server was not compared with the files/m;
+const NO_COMMANDS = /^The commands of the AdminServer .* not compared: it did not answer in time/m;
 const IPV4_FLAG = "-Djava.net.preferIPv4Stack=true";
 /** What Apache's zkServer.sh gives every server. */
 export const APACHE_FLAGS = [
@@ -167,7 +168,9 @@ export async function swapSeed(seed: number, old: string, drifts: boolean, trait
       /no write in its epoch/.test(said);
     assert.equal(code, isInDoubt ? 5 : 0, what);
     assert.equal(NO_DATA.test(said), hidesData, what);
-    assert.doesNotMatch(said.replace(NO_DATA, ""), /^(warning|error)|not compared/m, what);
+    // A frozen AdminServer does not answer either.
+    const others = (has("frozen") ? said.replace(NO_COMMANDS, "") : said).replace(NO_DATA, "");
+    assert.doesNotMatch(others, /^(warning|error)|not compared/m, what);
     assert.match(said, new RegExp(`^runs there +\\w+, process ${pid}$`, "m"), what);
     if (old !== ZKPEER) assert.match(said, new RegExp(`^its release +${old}$`, "m"), what);
     return said;
