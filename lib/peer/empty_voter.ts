@@ -30,6 +30,8 @@ export interface EmptyMember {
   /** It looks for a leader, and has no candidate that it may vote for. */
   abstains(): boolean;
   floorChanged(floor: History): void;
+  /** Reads the disk again, as a start does, if files have come since. True if so. */
+  readsLateFiles(): boolean;
   /** It has become a candidate with another epoch, so a running election must begin again. */
   epochChanged(): void;
 }
@@ -161,6 +163,8 @@ export class EmptyVoter {
 
   #initialized(): void {
     if (this.#isStopped || this.votesForAnybody || this.#census.isInitialized) return;
+    // A new epoch on top of logs that were never read would mix two histories.
+    if (this.#member.readsLateFiles()) return;
     const text = "found the file initialize: this server votes for the best data that is present";
     this.#ports.note("info", "election", text);
     this.step({ type: "initialized" });

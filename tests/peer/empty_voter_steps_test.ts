@@ -38,6 +38,7 @@ class Member {
         electorate: () => ({ ...electorate, isVoter: this.isVoter, isQuorum: (s) => s.size >= 2 }),
         abstains: () => this.abstains,
         floorChanged: (floor) => this.floors.push(floor),
+        readsLateFiles: () => false,
         epochChanged: () => this.rounds++,
       },
     );

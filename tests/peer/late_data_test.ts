@@ -164,6 +164,24 @@ describe("members that start before their log volumes are mounted", () => {
   }
 
   it(
+    "read volumes that were mounted while they ran, before they accept a loss",
+    stories(async (sim) => {
+      await sim.write("/a");
+      await sim.sleep(1000);
+      await stop(sim, ...sim.nodes);
+      const volumes = sim.nodes.map((node) => filesOf(node, /^\/logs\//));
+      for (const node of sim.nodes) forget(node, /^\/logs\//);
+      sim.start(...sim.nodes);
+      await sim.nobodyServes(5000);
+      sim.nodes.forEach((node, at) => putBack(node, volumes[at]));
+      for (const { storage } of sim.nodes) storage.put(INITIALIZE, "");
+      await sim.allHave("/a");
+      for (const node of sim.nodes) node.crash(), node.start();
+      await sim.allHave("/a");
+    }, { settings: { dataLogDir: "/logs" } }),
+  );
+
+  it(
     "wait beside an emptied member, although a third one has data that lacks the write",
     stories(async (sim) => {
       const [a, b, c] = sim.nodes;
