@@ -94,7 +94,7 @@ describe("top of a mixed ensemble", { skip: javaUnavailable() ?? false }, () => 
     try {
       await page.shows("#verdict", "healthy");
       await page.enter("[href='#top']");
-      await page.shows("#top-gaps", "log in as an id that / names with all permissions");
+      await page.shows("#top-gaps", "log in as the super user");
       assert.equal(await page.run("document.body.textContent.includes('onerror=alert')"), false);
       await page.enter("#who");
       await page.type("#user", "ann");
