@@ -51,7 +51,7 @@ const CODEC_PROGRAMS = 14;
 /** The last ones of the codec need a Java server, so they are only compiled. */
 const NEEDING_JAVA = 3;
 /** What that manual shows and this release lacks. Each has its step in upgrading.md. */
-const GONE = ["maxLeaderSilence"];
+const GONE = [];
 
 const commandOf = (checkout) => zkpeerCommand(undefined, undefined, checkout);
 
