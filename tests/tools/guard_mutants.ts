@@ -446,14 +446,14 @@ export const GUARD_MUTANTS = rows<string>(
   [
     "step-down sends a password in the clear",
     "remote/admin_login.ts",
-    "digest && isClear",
-    "false && isClear",
+    "isExposed && usesTls(remote)",
+    "false",
     "remote/step_down",
   ],
   [
     "step-down sends a password with a line break",
     "remote/admin_login.ts",
-    '/[^!-~]/.test(password ?? "")',
+    "/[^!-~]/.test(user + password)",
     "false",
     "remote/step_down",
   ],
