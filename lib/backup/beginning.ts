@@ -5,11 +5,11 @@
 import { isFault } from "../base/errors.ts";
 import { type Epoch, epochOf, maxOf, type Zxid, zxidOf } from "../base/ids.ts";
 import type { Steps } from "../base/steps.ts";
+import { UNSEEN_EPOCHS } from "../store/epochs.ts";
 import type { ReadingDisk } from "../store/reading_disk.ts";
 import type { Tree } from "../tree/tree.ts";
 import { find, hasDamagedEnd, type Range, rangesOf, unheard } from "./contents.ts";
 import { contradiction, newestWrite } from "./descent.ts";
-import { UNSEEN_EPOCHS } from "./epoch.ts";
 import { hasBegun, type HistoryFolder } from "./histories.ts";
 import { type Loss, type LossFacts, openLosses } from "./losses.ts";
 import { rebuildSteps } from "./rebuild.ts";

@@ -2,16 +2,12 @@
 // server refuses a client that has seen a later zxid than its own, and a client can see the zxid at
 // which an epoch begins, even if nobody ever writes in that epoch.
 
-import { isFault } from "../base/errors.ts";
 import { type Epoch, epochOf, maxOf, type Zxid } from "../base/ids.ts";
 import type { Disk } from "../ports.ts";
-import { readEpoch } from "../store/epochs.ts";
+import { epochsIn, isOfRestore, readEpoch, UNSEEN_EPOCHS } from "../store/epochs.ts";
 import { filesOf, join, SNAPSHOT } from "../store/names.ts";
 import type { ReadingDisk } from "../store/reading_disk.ts";
 import { historiesBeside, type HistoryFolder, readCovers } from "./histories.ts";
-
-/** Elections that may have passed while the backup was down, or since it was copied. */
-export const UNSEEN_EPOCHS = 10_000n;
 
 interface Reach {
   readonly history: HistoryFolder;
@@ -35,13 +31,6 @@ export function epochAfter(disk: Disk, ranges: readonly Reach[], restored: Zxid)
  */
 export function looksRestored(disk: ReadingDisk, { files }: HistoryFolder): boolean {
   if (filesOf(disk, files, SNAPSHOT).length !== 1) return false;
-  try {
-    const [accepted, current] = ["acceptedEpoch", "currentEpoch"].map((name) =>
-      readEpoch(disk, join(files, name))
-    );
-    return accepted !== null && current !== null && accepted - current >= UNSEEN_EPOCHS;
-  } catch (error) {
-    if (!isFault(error, "CORRUPT")) throw error;
-    return false;
-  }
+  const epochs = epochsIn(disk, files);
+  return epochs !== null && isOfRestore(epochs);
 }

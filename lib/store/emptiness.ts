@@ -4,11 +4,13 @@
 //
 // A snapshot without logs is also what a restore or a leader's SNAP leaves. So a member with two folders
 // puts an empty file into both. If only the folder of the snapshots has it, the other one was lost.
+// Java writes no such pair. There, a member that has had a leader must have a log.
 
 import type { Disk } from "../ports.ts";
 import type { Ask } from "./asking.ts";
-import { initializeFiles, versionDirs } from "./data_dirs.ts";
-import { join } from "./names.ts";
+import { type DataDirs, initializeFiles, versionDirs } from "./data_dirs.ts";
+import { epochsIn, isOfRestore } from "./epochs.ts";
+import { filesOf, join, LOG } from "./names.ts";
 import type { StoreOptions, StorePorts } from "./options.ts";
 
 const PAIR = "zkpeer.pair";
@@ -18,6 +20,7 @@ export class Emptiness {
   readonly #disk: Disk;
   readonly #ask: Ask;
   readonly #waits: boolean;
+  readonly #dirs: DataDirs;
   readonly #initializeFiles: readonly string[];
   /** The one beside the logs comes first, and is written first. None with a single folder. */
   readonly #pair: readonly string[];
@@ -30,7 +33,7 @@ export class Emptiness {
     this.#disk = disk;
     this.#ask = ask;
     this.#waits = waitsWhenEmpty === true;
-    const { logs, snapshots } = versionDirs(dataDir, dataLogDir);
+    const { logs, snapshots } = this.#dirs = versionDirs(dataDir, dataLogDir);
     this.#initializeFiles = initializeFiles(dataDir, dataLogDir);
     this.#pair = this.#waits && logs !== snapshots ? [join(logs, PAIR), join(snapshots, PAIR)] : [];
   }
@@ -80,8 +83,9 @@ export class Emptiness {
     if (this.isInitialized) this.#isEmpty = false;
     else this.#isEmpty ||= this.#waits && (!hasData || isBehind || this.#areLogsLost);
     if (this.#isEmpty && hasData && this.#areLogsLost) {
-      note("warn", "store", `dataLogDir lacks ${PAIR}, so this server counts its logs as lost`, {
-        hint: `if you have moved all logs there, create the file ${this.#pair[0]} and restart`,
+      const lack = this.#has(this.#pair[1]) ? `lacks ${PAIR}` : "has no transaction log";
+      note("warn", "store", `dataLogDir ${lack}, so this server counts its logs as lost`, {
+        hint: `mount its volume. If it has all logs, create the file ${this.#pair[0]} and restart`,
       });
     }
     for (const path of this.#isEmpty ? [] : this.#pair) {
@@ -124,8 +128,12 @@ export class Emptiness {
   get #areLogsLost(): boolean {
     if (this.#pair.length === 0) return false;
     const [ofLogs, ofSnapshots] = this.#pair;
+    if (this.#has(ofLogs)) return false;
     // A log there may be one that the running server began after the loss.
-    return this.#has(ofSnapshots) && !this.#has(ofLogs);
+    if (this.#has(ofSnapshots)) return true;
+    const epochs = epochsIn(this.#disk, this.#dirs.snapshots);
+    return epochs !== null && epochs.current > 0n && !isOfRestore(epochs) &&
+      filesOf(this.#disk, this.#dirs.logs, LOG).length === 0;
   }
 
   #has(path: string): boolean {

@@ -3,7 +3,7 @@
 // with QuorumPeer.loadDataBase. The files that Java leaves after a crash are used as well:
 // `updatingEpoch` (3.4.6 to 3.4.14) and `currentEpoch.tmp`.
 
-import { Fault } from "../base/errors.ts";
+import { Fault, isFault } from "../base/errors.ts";
 import { type Epoch, epochOf, hex, type Zxid } from "../base/ids.ts";
 import type { Disk, Done, Trace } from "../ports.ts";
 import { join, TEMPORARY } from "./names.ts";
@@ -18,6 +18,26 @@ export interface Epochs {
   readonly accepted: Epoch;
   readonly current: Epoch;
 }
+
+/** Null if a file is missing or damaged. Fault DISK. */
+export function epochsIn(disk: ReadingDisk, dir: string): Epochs | null {
+  try {
+    const [accepted, current] = ["acceptedEpoch", "currentEpoch"].map((name) =>
+      readEpoch(disk, join(dir, name))
+    );
+    return accepted === null || current === null ? null : { accepted, current };
+  } catch (error) {
+    if (!isFault(error, "CORRUPT")) throw error;
+    return null;
+  }
+}
+
+/** A restore skips these, for elections while the backup was down, or since it was copied. */
+export const UNSEEN_EPOCHS = 10_000n;
+
+/** Whether a restore has written them, and the member has joined no leader since. */
+export const isOfRestore = ({ accepted, current }: Epochs): boolean =>
+  accepted - current >= UNSEEN_EPOCHS;
 
 const encoder = new TextEncoder();
 

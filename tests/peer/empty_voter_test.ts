@@ -270,13 +270,21 @@ describe("a voter that has lost its disk", () => {
     }, { settings: { dataLogDir: "/logs" } }),
   );
 
-  it(
-    "does not wait with a restored snapshot beside an empty dataLogDir",
-    stories(async (sim) => {
-      for (const node of sim.nodes) node.crash(), forget(node, /^\/logs\/|zkpeer\.pair/);
-      assert.ok(await sim.startMs(...sim.nodes.slice(1)) < 1000);
-    }, { settings: { dataLogDir: "/logs" } }),
-  );
+  const RESTORES = {
+    "by zkpeer restore": ({ storage }) => storage.put("/data/version-2/acceptedEpoch", "10001"),
+    "without epoch files": (node) => forget(node, /Epoch$/),
+  };
+  for (const [how, restore] of Object.entries(RESTORES)) {
+    it(
+      `does not wait beside an empty dataLogDir with a snapshot that was restored ${how}`,
+      stories(async (sim) => {
+        for (const node of sim.nodes) {
+          node.crash(), forget(node, /^\/logs\/|zkpeer\.pair/), restore(node);
+        }
+        assert.ok(await sim.startMs(...sim.nodes.slice(1)) < 1000);
+      }, { settings: { dataLogDir: "/logs" } }),
+    );
+  }
 
   it(
     "goes on without a restart when an operator creates the file initialize, and says what is lost",

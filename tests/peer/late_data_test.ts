@@ -164,6 +164,27 @@ describe("members that start before their log volumes are mounted", () => {
   }
 
   it(
+    "wait also on data without zkpeer's own files, as Java leaves it",
+    stories(async (sim) => {
+      await sim.write("/a");
+      await sim.sleep(1000);
+      await stop(sim, ...sim.nodes);
+      for (const node of sim.nodes) forget(node, /\/zkpeer\./);
+      const volumes = sim.nodes.map((node) => filesOf(node, /^\/logs\//));
+      for (const node of sim.nodes) forget(node, /^\/logs\//);
+      for (const _ of ["first start", "second start"]) {
+        sim.start(...sim.nodes);
+        await sim.nobodyServes(10_000);
+        assert.deepEqual(told(sim.nodes[0]), { state: "logs", sids: [1n, 2n, 3n] });
+        await stop(sim, ...sim.nodes);
+      }
+      sim.nodes.forEach((node, at) => putBack(node, volumes[at]));
+      assert.ok(await sim.startMs(...sim.nodes.slice(1)) < 1000);
+      await sim.allHave("/a");
+    }, { settings: { dataLogDir: "/logs" } }),
+  );
+
+  it(
     "read volumes that were mounted while they ran, before they accept a loss",
     stories(async (sim) => {
       await sim.write("/a");

@@ -641,6 +641,13 @@ export const GUARD_MUTANTS = rows<string>(
     "peer/late_data",
   ],
   [
+    "the missing logs of a Java member go unnoticed",
+    "store/emptiness.ts",
+    "return epochs !== null &&",
+    "return false &&",
+    "peer/late_data",
+  ],
+  [
     "an empty voter believes a vote from before its loss",
     "zab/election/census.ts",
     "if (mayBeOld) return void this.#empty.delete(from);",
@@ -764,8 +771,8 @@ export const GUARD_MUTANTS = rows<string>(
   [
     "a member that has lost logs does not count as empty",
     "store/emptiness.ts",
-    " || isBehind",
-    "",
+    "!hasData || isBehind",
+    "!hasData",
     "peer/lost_files",
   ],
   [
