@@ -59,7 +59,7 @@ export async function nameFindings(config: Config): Promise<NameFindings | null>
   if (!membersUseTls(config)) return null;
   const { memberNames } = serverSecurity(config, () => {});
   const checked = namedSides(config);
-  const summary = summaryOf(memberNames !== null, checked);
+  const summary = summaryOf(memberNames, checked);
   // In the first step from plain links to TLS, the others may not speak TLS yet.
   if (!config.sslQuorum) return { summary, closings: [], errors: [], warnings: [], gaps: [] };
   const checksCallers = memberNames !== null || checked.includes("client");
@@ -87,8 +87,12 @@ export async function nameFindings(config: Config): Promise<NameFindings | null>
   return { summary, closings, errors: of("error"), warnings: of("warning"), gaps };
 }
 
-function summaryOf(admitsOnlyMembers: boolean, checked: readonly Side[]): string {
-  const admitted = admitsOnlyMembers ? "admit only members" : "admit callers without a certificate";
+function summaryOf(names: MemberNames | null, checked: readonly Side[]): string {
+  const admitted = names === null
+    ? "admit callers without a certificate"
+    : names.needsName("client") || checked.includes("client")
+    ? "admit only members"
+    : "admit any trusted certificate at a member's address, because this member's names no listed host";
   const whose = checked.map((side) => side === "server" ? "dialled members" : "callers");
   return whose.length === 0
     ? admitted

@@ -73,7 +73,10 @@ describe("a rehearsal with TLS between the members", () => {
     it(`sees no refusal with ${title}`, async () => {
       const { code, said } = await rehearse(names);
       assert.equal(code, 5, said);
-      assert.match(said, /^members' ports +admit only members$/m);
+      const admitted = [ONE, HOSTS].includes(names[0])
+        ? /^members' ports +admit only members$/m
+        : /^members' ports +admit any trusted certificate at a member's address, because /m;
+      assert.match(said, admitted);
       assert.doesNotMatch(said, /would refuse|would close|names of server/);
     });
   }
