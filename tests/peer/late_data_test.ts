@@ -102,24 +102,28 @@ describe("a restored member among emptied ones", () => {
     }),
   );
 
-  it("needs that file only once, whenever it dies after it has found it", async () => {
-    for (let calls = 0, isOver = false; !isOver; calls++) {
-      await new Ensemble({ seed: 1, settings: { dataLogDir: "/logs" } }).run(async (sim) => {
-        const [holder] = sim.nodes;
-        await restore(sim, holder);
-        forget(holder, /^\/logs\/.*pair/);
-        sim.start(...sim.nodes);
-        await sim.sleep(3000);
-        holder.storage.put(INITIALIZE, "");
-        holder.storage.dieAfter(calls, () => holder.crash());
-        await sim.until(() => !holder.isUp || holder.peer.server);
-        isOver = holder.isUp;
-        holder.storage.spare();
-        holder.crash(), holder.start();
-        await sim.allHave("/a");
-      }, 10 * LONG);
-    }
-  });
+  for (const [when, isAtStart] of [["while it runs", false], ["at its start", true]]) {
+    it(`needs that file only once, whenever it dies after it has found it ${when}`, async () => {
+      for (let calls = 0, isOver = false; !isOver; calls++) {
+        await new Ensemble({ seed: 1, settings: { dataLogDir: "/logs" } }).run(async (sim) => {
+          const [holder] = sim.nodes;
+          await restore(sim, holder);
+          forget(holder, /^\/logs\/.*pair/);
+          sim.start(...sim.nodes);
+          await sim.sleep(3000);
+          if (isAtStart) holder.crash();
+          holder.storage.put(INITIALIZE, "");
+          holder.storage.dieAfter(calls, () => holder.crash());
+          if (isAtStart) holder.start();
+          await sim.until(() => !holder.isUp || holder.peer.server);
+          isOver = holder.isUp;
+          holder.storage.spare();
+          holder.crash(), holder.start();
+          await sim.allHave("/a");
+        }, 10 * LONG);
+      }
+    });
+  }
 });
 
 describe("members that start before their log volumes are mounted", () => {

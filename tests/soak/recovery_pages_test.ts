@@ -124,7 +124,7 @@ it("lost_quorum.md works under the unit, and opens no address", {
 
 it("the other pages work as the unit's user", { skip: mountProblem() }, async () => {
   const [, folder] = /`(install -d .*?)`/.exec(pageOf("backup"));
-  const snapshots = blocksOf("snapshots").join("");
+  const [snapshots] = blocksOf("snapshots"); // The other block is for a standalone server.
   const all = (commands) => [1, 2, 3].map((n) => on(`zk${n}`, commands)).join("");
   const said = await onMachines(`
     ${folder.replace("/backup", "/mnt/backup")}
@@ -170,5 +170,5 @@ it("the other pages work as the unit's user", { skip: mountProblem() }, async ()
     await serves zk1; ask zk1 get /prod`);
   assert.match(said, /^restored: \/prod\/billing$/m);
   assert.match(said, /^below \/prod: (\[\])?\.$/m);
-  assert.match(said, /"error" ?: ?null[^]*kept$/m);
+  assert.match(said, /all checksums are correct[^]*kept$/m);
 });
