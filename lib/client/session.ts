@@ -304,10 +304,15 @@ export class ClientSession {
     if (this.state !== "connected") return true;
     if (now.mono >= this.#lastHeard + this.timeoutMs * 2 / 3) return false;
     if (this.#pingedAt === null && now.mono >= this.#lastSent + this.#pingEvery()) {
-      this.#send(Xid.ping, OpCode.ping, null, () => (this.#pingedAt = null), now);
+      this.ping(() => (this.#pingedAt = null), now);
       this.#pingedAt = now.mono;
     }
     return true;
+  }
+
+  /** `done` is called for the answer, or when the link breaks. */
+  protected ping(done: () => void, now: Instant): void {
+    this.#send(Xid.ping, OpCode.ping, null, done, now);
   }
 
   #pingEvery(): Millis {

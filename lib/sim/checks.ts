@@ -15,6 +15,7 @@ import type { TreeDifference } from "../tree/digest_check.ts";
 import type { Tree } from "../tree/tree.ts";
 import { PacketType } from "../txn/opcodes.ts";
 import type { SyncMode } from "../zab/serving/catch_up.ts";
+import type { AnswerCheck } from "./answer_check.ts";
 import {
   ACCEPTED_EPOCH,
   CLIENT_NETWORK,
@@ -63,6 +64,7 @@ export class Checks implements ClusterObserver {
   usedUpEpochs = 0;
   /** Seeds have these, and scenarios do not. */
   sessions: SessionChecks | null = null;
+  answers: AnswerCheck | null = null;
   readonly #world: World;
   /** The leader of each epoch: there may be only one. */
   readonly #leaders = new Map<Epoch, Node>();
@@ -265,6 +267,7 @@ export class Checks implements ClusterObserver {
 
   #look(node: Node): void {
     this.sessions?.look(node);
+    this.answers?.look(node);
     this.#epochs(node);
     this.#holds(node);
     if (this.#cluster?.files) this.#members(this.#cluster.files, node);

@@ -33,9 +33,9 @@ const ALONE_MS: Millis = 10_000;
 type Within = (ms: Millis, claim: () => boolean, what: string) => boolean;
 
 export class Guests {
+  readonly machines: readonly GuestMachine[];
   readonly #cluster: Cluster;
   readonly #random: SimRandom;
-  readonly #machines: readonly GuestMachine[];
   readonly #violation: (what: string) => void;
   #clients: readonly SimClient[] = [];
   #isStopped = false;
@@ -45,18 +45,18 @@ export class Guests {
     this.#violation = (what) => checks.violation(what);
     this.#random = cluster.world.random("guests");
     const length = this.#random.between(2, 3);
-    this.#machines = Array.from({ length }, (_, i) => new GuestMachine(cluster, i + 1));
-    new GuestChecks(cluster, checks).watch(this.#machines);
+    this.machines = Array.from({ length }, (_, i) => new GuestMachine(cluster, i + 1));
+    new GuestChecks(cluster, checks).watch(this.machines);
   }
 
   start(): void {
-    for (const machine of this.#machines) this.#trouble(machine, "restart");
+    for (const machine of this.machines) this.#trouble(machine, "restart");
   }
 
   /** What these clients see at a guest must pass the checks of all histories. */
   admit(clients: readonly SimClient[]): void {
     this.#clients = clients;
-    for (const client of clients) client.guests = this.#machines;
+    for (const client of clients) client.guests = this.machines;
   }
 
   /** No more troubles begin. Those under way outlast the repairs, so the clients leave. */
@@ -69,8 +69,8 @@ export class Guests {
   finish(within: Within): void {
     const isLevel = ({ isJoined, peer }: GuestMachine): boolean =>
       isJoined && peer?.tree?.digest() === this.#cluster.leader()?.peer?.tree?.digest();
-    const isWell = within(JOIN_MS, () => this.#machines.every(isLevel), "guests after healing");
-    for (const { name, faults } of this.#machines) {
+    const isWell = within(JOIN_MS, () => this.machines.every(isLevel), "guests after healing");
+    for (const { name, faults } of this.machines) {
       for (const { message } of faults) this.#violation(`${name} ends by itself: ${message}`);
     }
     if (isWell) this.#forceMembers(within, isLevel);
@@ -90,7 +90,7 @@ export class Guests {
       Boolean(peer?.server) && membership?.members.size === left.length;
     within(
       JOIN_MS,
-      () => left.every(serves) && this.#machines.every(isLevel),
+      () => left.every(serves) && this.machines.every(isLevel),
       "the forced members",
     );
   }

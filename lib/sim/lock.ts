@@ -6,8 +6,7 @@ import { ErrorCode } from "../txn/opcodes.ts";
 import type { SimClient } from "./workload.ts";
 import type { SimRandom, World } from "./world.ts";
 
-const PATH = "/lock";
-const EPHEMERAL = 1;
+export const EPHEMERAL = 1;
 const RETRY: Millis = 400;
 
 export class Lock {
@@ -16,15 +15,17 @@ export class Lock {
   isKept = false;
   readonly #world: World;
   readonly #random: SimRandom;
+  readonly #path: string;
   readonly #holdMs: Millis;
   readonly #violation: (what: string) => void;
   /** The session in which each holder got the lock. */
   readonly #holders = new Map<SimClient, object>();
   readonly #rivals = new Set<SimClient>();
 
-  constructor(world: World, holdMs: Millis, violation: (what: string) => void) {
+  constructor(world: World, path: string, holdMs: Millis, violation: (what: string) => void) {
     this.#world = world;
     this.#random = world.random("lock");
+    this.#path = path;
     this.#holdMs = holdMs;
     this.#violation = violation;
   }
@@ -54,17 +55,20 @@ export class Lock {
 
   compete(client: SimClient): void {
     this.#rivals.add(client);
-    this.#after(RETRY, () => {
-      if (!client.isConnected) return this.compete(client);
-      client.create(PATH, EPHEMERAL, (err) => {
-        if (err === 0) return this.#hold(client);
-        if (err !== ErrorCode.NODEEXISTS || !client.isConnected) return this.compete(client);
-        // The reply to an earlier create or delete may have been lost.
-        client.read(PATH, (found) => {
-          const owner = found === null || found === "absent" ? null : found.stat.ephemeralOwner;
-          if (owner === client.session.id) this.#hold(client);
-          else this.compete(client);
-        });
+    this.#after(RETRY, () => this.take(client));
+  }
+
+  /** Tries at once, and competes if that fails. */
+  take(client: SimClient): void {
+    if (!client.isConnected) return this.compete(client);
+    client.create(this.#path, EPHEMERAL, (err) => {
+      if (err === 0) return this.#hold(client);
+      if (err !== ErrorCode.NODEEXISTS || !client.isConnected) return this.compete(client);
+      // The reply to an earlier create or delete may have been lost.
+      client.read(this.#path, (found) => {
+        const owner = found === null || found === "absent" ? null : found.stat.ephemeralOwner;
+        if (owner === client.session.id) this.#hold(client);
+        else this.compete(client);
       });
     });
   }
@@ -80,7 +84,7 @@ export class Lock {
     this.#after(this.#holdMs, () => {
       if (this.isKept && client.session === session) return this.#releaseLater(client, session);
       this.#holders.delete(client);
-      if (client.session === session && client.isConnected) client.delete(PATH);
+      if (client.session === session && client.isConnected) client.delete(this.#path);
       this.compete(client);
     });
   }

@@ -79,6 +79,8 @@ export class SimInternet {
   arrived: ((end: SimLink) => void) | null = null;
   /** The process at this end is about to read bytes that the other end wrote at that time. */
   read: ((end: SimLink, bytes: Uint8Array, writtenAt: Millis) => void) | null = null;
+  /** The process at this end closes it by its own will. */
+  closing: ((end: SimLink) => void) | null = null;
   sniffer: Sniffer | null = null;
   /**
    * After a cut, bytes and dials wait for TCP's next try, which comes 0.2, 0.6, 1.4, 3 … s after
@@ -96,6 +98,8 @@ export class SimInternet {
   readonly staleNames = new Set<string>();
   /** By `from>to`: when the bytes that were sent last arrive. */
   readonly arrivals = new Map<string, Millis>();
+  /** By `from>to`: for how much longer than usual bytes travel. */
+  readonly lags = new Map<string, Millis>();
   /** The directions that are cut off, as `from>to`. */
   readonly #cuts = new Set<string>();
   /** What a firewall does with new connections, by `from>host:port`. */
@@ -385,6 +389,8 @@ export class SimLink implements Link {
   writes = 0;
   /** Its own process has destroyed it. */
   isDropped = false;
+  /** What the other end has not read yet was written no earlier than this. */
+  unreadSince: Millis = Infinity;
   /** The direction in which this end writes, as `from>to`. */
   readonly #direction: string;
   readonly #internet: SimInternet;
@@ -454,6 +460,7 @@ export class SimLink implements Link {
   write(written: Uint8Array): boolean {
     if (!this.isWritable || written.length === 0) return true;
     const bytes = this.#take(written);
+    if (this.#inFlight === 0) this.unreadSince = this.#internet.world.now;
     this.#inFlight += bytes.length;
     this.writes += 1;
     this.#internet.tap?.(this, bytes);
@@ -523,6 +530,7 @@ export class SimLink implements Link {
   end(): void {
     if (this.#isClosed || this.#hasEnded) return;
     this.#hasEnded = true;
+    this.#internet.closing?.(this);
     this.#internet.sniffer?.ended(this, false);
     const last = this.#parcel(null);
     if (this.#paced.length > 0) this.#paced.push(last);
@@ -533,6 +541,7 @@ export class SimLink implements Link {
   destroy(): void {
     if (this.#isClosed) return;
     this.isDropped = true;
+    this.#internet.closing?.(this);
     this.vanish();
     if (this.#delayed === null) this.other.reset("reset by the other side");
   }
@@ -600,7 +609,8 @@ export class SimLink implements Link {
     if (this.#stuck.length > 0 || this.#internet.isDirectionCut(this.#direction)) {
       return this.#lose(parcel);
     }
-    const due = Math.max(this.#lastArrival, world.now + this.#internet.latency());
+    const lagMs = this.#internet.lags.get(this.#direction) ?? 0;
+    const due = Math.max(this.#lastArrival, world.now + this.#internet.latency() + lagMs);
     this.#lastArrival = due;
     this.#internet.arrivals.set(this.#direction, due);
     world.at(due, () => {
@@ -667,6 +677,7 @@ export class SimLink implements Link {
       }
       this.#internet.world.mix(bytes.length, this.local.port ^ (this.remote.port << 16));
       this.other.#taken(bytes.length);
+      this.other.unreadSince = this.other.#inFlight === 0 ? Infinity : parcel.writtenAt;
       this.#internet.read?.(this, bytes, parcel.writtenAt);
       this.#handler.bytes(bytes);
     }

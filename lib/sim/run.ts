@@ -1,11 +1,14 @@
 // One complete run for a seed: the ensemble, the clients, faults for some time, then repairs and
 // the final checks. A seed gives the same run on every runtime.
 
+import { AnswerCheck } from "./answer_check.ts";
+import { BadDays } from "./bad_days.ts";
 import type { Node } from "./cluster.ts";
 import { Cluster, INIT_LIMIT } from "./cluster.ts";
 import { Checks } from "./checks.ts";
 import { ClientFaults } from "./client_faults.ts";
 import { Guests } from "./guests.ts";
+import { drawHabit, type Habit, NOTICING_HABITS, OUR_HABIT } from "./habits.ts";
 import { type FinalState, judge } from "./history.ts";
 import { judgeLost, judgeNodes, judgeRefusals } from "./history_effects.ts";
 import { Nemesis, type Profile, weatherOf } from "./nemesis.ts";
@@ -20,6 +23,7 @@ import { endNodes, valueAt } from "./script_end.ts";
 import { SessionChecks } from "./session_checks.ts";
 import { OUTAGE_SYNC_MIN, shortOutages } from "./short_outages.ts";
 import { SHORT_SESSION_TICKS, SilentLeader } from "./silent_leader.ts";
+import type { Story } from "./story.ts";
 import {
   copyMs,
   drawStrains,
@@ -91,6 +95,8 @@ export interface RunResult {
 
 /** After the repairs, every member must serve and a write must succeed within this time. */
 const PROGRESS_MS = 120_000;
+/** A bad day lasts for a few of the longest session timeouts. */
+const BAD_DAY_MS = 600_000;
 /** A bare quorum has this many times initLimit, and the time for two copies of the tree. */
 const BARE_QUORUM_LIMITS = 6;
 
@@ -124,7 +130,9 @@ export function runSeed(options: RunOptions): RunResult {
     checks,
   );
   checks.watch(cluster);
-  checks.sessions = new SessionChecks(cluster, (what) => checks.violation(what));
+  const violation = (what: string): void => checks.violation(what);
+  checks.sessions = new SessionChecks(cluster, violation);
+  checks.answers = new AnswerCheck(cluster, checks.sessions.judge, violation);
   const run = new Run(world, cluster, checks, options, shape, strains);
   run.all();
   const ops = run.clients.flatMap((client) => client.ops);
@@ -188,6 +196,7 @@ class Run {
 
   all(): void {
     const guests = this.#options.guests === true ? new Guests(this.#cluster, this.#checks) : null;
+    if (this.#checks.sessions !== null) this.#checks.sessions.guests = guests?.machines ?? [];
     guests?.start();
     for (const node of this.#cluster.nodes) node.start();
     if (!this.#within(PROGRESS_MS, () => this.#isLevel(), "the first election")) return;
@@ -201,6 +210,31 @@ class Run {
     this.#quiet();
     if (this.#checks.violations.length === 0) guests?.finish((...wait) => this.#within(...wait));
     if (this.#checks.violations.length === 0 && this.#strains.hasOutages) this.#bearOutages();
+    if (this.#checks.violations.length === 0) this.#bearBadDays();
+  }
+
+  #bearBadDays(): void {
+    // These days may silence a member. answer_check.ts knows when that is allowed.
+    for (const client of this.clients) client.expectsAnswers = false;
+    this.#cluster.internet.backsOff = this.#strains.isRough;
+    const days = new BadDays(this.#cluster, {
+      newClient: (timeoutMs, habit, home) => this.#idleClient(timeoutMs, habit, home),
+      violation: (what) => this.#checks.violation(what),
+    });
+    for (const day of this.#strains.badDays) this.#tell(days.story(day), BAD_DAY_MS, day);
+  }
+
+  /** Runs until the story is over. */
+  #tell(story: Story, withinMs: number, what: string): void {
+    if (this.#checks.violations.length > 0) return;
+    let isOver = false;
+    const goOn = (): void => {
+      const next = story.next();
+      if (next.done === true) isOver = true;
+      else this.#world.after(next.value, goOn);
+    };
+    goOn();
+    this.#within(withinMs, () => isOver, what);
   }
 
   #bearOutages(): void {
@@ -216,14 +250,7 @@ class Run {
     // A write that uses up the epoch's zxids causes an election by itself, as in Java.
     const writer = "testingonly.zxidCounterMax" in settings ? null : this.clients[0];
     const story = shortOutages(this.#cluster, writer, tickMs, violation);
-    let isOver = false;
-    const goOn = (): void => {
-      const next = story.next();
-      if (next.done === true) isOver = true;
-      else this.#world.after(next.value, goOn);
-    };
-    goOn();
-    this.#within(PROGRESS_MS, () => isOver, "the short outages");
+    this.#tell(story, PROGRESS_MS, "the short outages");
   }
 
   /** Runs with checks at each step until `claim` is true. A timeout is a violation. */
@@ -255,8 +282,12 @@ class Run {
     return this.#isLevel();
   }
 
-  #client(number: number, timeoutMs: number = this.#shape.workload.timeoutMs): SimClient {
-    const workload = { ...this.#shape.workload, timeoutMs };
+  #client(
+    number: number,
+    timeoutMs: number = this.#shape.workload.timeoutMs,
+    habit: Habit = OUR_HABIT,
+  ): SimClient {
+    const workload = { ...this.#shape.workload, timeoutMs, habit };
     const client = new SimClient(number, this.#cluster, workload, this.#checks);
     this.clients.push(client);
     return client;
@@ -296,8 +327,9 @@ class Run {
   }
 
   /** A client that only pings, unless it is told to do more. */
-  #idleClient(timeoutMs?: number): SimClient {
-    const client = this.#client(this.clients.length, timeoutMs);
+  #idleClient(timeoutMs?: number, habit?: Habit, home: Node | null = null): SimClient {
+    const client = this.#client(this.clients.length, timeoutMs, habit);
+    client.home = home;
     client.stop();
     client.start();
     return client;
@@ -316,13 +348,22 @@ class Run {
     return this.#shape.profile === "calm" && this.#strains.copyLimits === null;
   }
 
+  /** No server can protect the lock of a library that does not notice silence. */
+  #newRival(): SimClient {
+    const { tickMs } = this.#shape;
+    if (!this.#strains.hasHabits) return this.#idleClient(SHORT_SESSION_TICKS * tickMs);
+    const dice = this.#world.random("habits");
+    const timeoutMs = dice.pick([2, SHORT_SESSION_TICKS]) * tickMs;
+    return this.#idleClient(timeoutMs, dice.pick(NOTICING_HABITS));
+  }
+
   /** Returns the function that stops them. */
   #startLeaderChanges(): () => void {
     const { tickMs, workload: { timeoutMs } } = this.#shape;
     const violation = (what: string): void => this.#checks.violation(what);
     const [isGentle, skip] = [this.#isGentle, this.#options.skip ?? new Set<number>()];
     const busy = this.clients.filter(({ isStopped }) => !isStopped);
-    const lock = new Lock(this.#world, timeoutMs, violation);
+    const lock = new Lock(this.#world, "/lock", timeoutMs, violation);
     const silent = this.#silent = isGentle
       ? new SilentLeader(this.#cluster, this.clients, lock, { tickMs, violation })
       : null;
@@ -339,7 +380,7 @@ class Run {
     changes.start();
     if (isGentle) {
       for (const client of busy) client.expectsAnswers = true;
-      for (let i = 0; i < 2; i++) lock.compete(this.#idleClient(SHORT_SESSION_TICKS * tickMs));
+      for (let i = 0; i < 2; i++) lock.compete(this.#newRival());
     }
     return () => {
       changes.isStopped = lock.isStopped = true;
@@ -350,8 +391,9 @@ class Run {
 
   #rage(guests: Guests | null): void {
     for (let i = 1; i <= this.#shape.workload.clients; i++) {
-      this.#client(i, drawTimeout(this.#world.random("timeouts"), this.#shape, this.#strains))
-        .start();
+      const timeoutMs = drawTimeout(this.#world.random("timeouts"), this.#shape, this.#strains);
+      const habit = drawHabit(this.#world.random("habits"), timeoutMs / this.#shape.tickMs);
+      this.#client(i, timeoutMs, this.#strains.hasHabits ? habit : OUR_HABIT).start();
     }
     const busy = this.clients.filter(({ isStopped }) => !isStopped);
     guests?.admit(busy);

@@ -7,7 +7,7 @@ import { Peer } from "../peer/peer.ts";
 import type { Millis } from "../ports.ts";
 import { readReplyHeader, type ReplyHeader } from "../records/client.ts";
 import { ErrorCode, Xid } from "../txn/opcodes.ts";
-import { readConnectResponse } from "../wire/client.ts";
+import { readConnectRequest, readConnectResponse } from "../wire/client.ts";
 import { FrameSplitter } from "../wire/frames.ts";
 import { CLIENT_NETWORK, type Cluster, type Node } from "./cluster.ts";
 import { CommittedHistory } from "./committed_history.ts";
@@ -15,6 +15,9 @@ import type { SimLink } from "./network.ts";
 import { SessionJudge } from "./session_judge.ts";
 
 const FRAME_MAX = 1 << 24;
+const LENGTH_SIZE = 4;
+
+type Machine = Pick<Node, "proc" | "peer">;
 
 /** One connection of a client. */
 interface Connection {
@@ -22,8 +25,12 @@ interface Connection {
   readonly isAtZkpeer: boolean;
   readonly requests: FrameSplitter;
   readonly replies: FrameSplitter;
-  /** When each request without a reply was sent, by its xid. */
-  readonly sentAt: Map<number, Millis>;
+  /** The times at which the server wrote while the session had an ephemeral. */
+  readonly heldAt: Set<Millis>;
+  /** The same for the latest write. */
+  wasHolder: boolean;
+  /** The session that the client has asked for, or has got. */
+  id: SessionId;
   /** Null until the server has accepted the handshake. */
   session: { readonly id: SessionId; readonly timeoutMs: Millis } | null;
   /** Null once the first answer has come. */
@@ -38,6 +45,8 @@ interface Deposed {
 
 export class SessionChecks {
   readonly judge: SessionJudge;
+  /** The machines beside the members that take clients. */
+  guests: readonly Machine[] = [];
   readonly #cluster: Cluster;
   readonly #history: CommittedHistory;
   /** By the client's end. */
@@ -58,6 +67,7 @@ export class SessionChecks {
     internet.tap = (end, bytes) => {
       tap?.(end, bytes);
       if (end.local.host.startsWith(CLIENT_NETWORK)) this.#sent(end, bytes);
+      else if (end.remote.host.startsWith(CLIENT_NETWORK)) this.#written(end);
     };
     internet.read = (end, bytes, writtenAt) => this.#received(end, bytes, writtenAt);
   }
@@ -74,24 +84,37 @@ export class SessionChecks {
   }
 
   #sent(end: SimLink, bytes: Uint8Array): void {
-    const { requests, session, sentAt } = this.#connections.get(end) ?? this.#opened(end);
+    const { requests, session } = this.#connections.get(end) ?? this.#opened(end, bytes);
     requests.push(bytes);
     for (let frame = requests.next(); frame !== null; frame = requests.next()) {
       const xid = new Input(frame).int();
       if (session === null || xid <= 0) continue;
       this.#lastXids.set(session.id, xid);
-      sentAt.set(xid, this.#cluster.world.now);
     }
   }
 
-  #opened(end: SimLink): Connection {
+  /** Only a session with an ephemeral has something to lose. Any other may believe for too long. */
+  #written({ other, proc }: SimLink): void {
+    const connection = this.#connections.get(other);
+    const runs = (machine: Machine): boolean => machine.proc === proc;
+    const tree = (this.#cluster.nodes.find(runs) ?? this.guests.find(runs))?.peer?.tree;
+    if (connection === undefined || !tree) return;
+    // The end of a session takes its ephemerals, but its client does not know that.
+    const { id } = connection;
+    if (tree.sessions.has(id)) connection.wasHolder = tree.ephemeralCountOf(id) > 0;
+    if (connection.wasHolder) connection.heldAt.add(this.#cluster.world.now);
+  }
+
+  #opened(end: SimLink, handshake: Uint8Array): Connection {
     const node = this.#cluster.nodes.find(({ host }) => host === end.remote.host);
     const connection = {
       server: end.other.proc.name,
       isAtZkpeer: node === undefined || node.peer instanceof Peer,
       requests: new FrameSplitter(FRAME_MAX),
       replies: new FrameSplitter(FRAME_MAX),
-      sentAt: new Map<number, Millis>(),
+      heldAt: new Set<Millis>(),
+      wasHolder: false,
+      id: readConnectRequest(new Input(handshake.subarray(LENGTH_SIZE))).request.sessionId,
       session: null,
       earlierXid: null,
     };
@@ -102,7 +125,7 @@ export class SessionChecks {
   #received(end: SimLink, bytes: Uint8Array, writtenAt: Millis): void {
     const connection = this.#connections.get(end);
     if (connection === undefined) return;
-    const { replies, server, isAtZkpeer, sentAt } = connection;
+    const { replies, server, isAtZkpeer, heldAt } = connection;
     replies.push(bytes.slice());
     for (let frame = replies.next(); frame !== null; frame = replies.next()) {
       const header = connection.session === null ? null : readReplyHeader(new Input(frame));
@@ -111,12 +134,8 @@ export class SessionChecks {
       const { id, timeoutMs } = connection.session;
       if (header !== null && isAtZkpeer) this.#replied(connection, id, header);
       if (header !== null && this.#tellsOfExpiry(id, header)) continue;
-      const waitedMs = writtenAt - (sentAt.get(header?.xid ?? 0) ?? writtenAt);
-      sentAt.delete(header?.xid ?? 0);
-      const mayFollowSilence = header?.xid === Xid.watchEvent || waitedMs > timeoutMs / 3;
-      if (mayFollowSilence && !this.#mayHoldLock(id)) continue;
       if (!isAtZkpeer || this.#isMisled(header, writtenAt, timeoutMs)) this.judge.unbound(id);
-      else {
+      else if (heldAt.has(writtenAt)) {
         const kind = header === null
           ? "handshake"
           : header.xid === Xid.watchEvent
@@ -138,6 +157,7 @@ export class SessionChecks {
     const { sessionId: id, timeOut: timeoutMs } = readConnectResponse(new Input(frame)).response;
     if (timeoutMs <= 0) return;
     connection.session = { id, timeoutMs };
+    connection.id = id;
     connection.earlierXid = this.#lastXids.get(id) ?? null;
   }
 
@@ -149,16 +169,6 @@ export class SessionChecks {
     connection.earlierXid = null;
     this.#cluster.world.count("a first answer after a reconnect");
     this.judge.answered({ session, server, earlierXid, zxid });
-  }
-
-  /**
-   * Only a session with an ephemeral has something to lose. Any other gets its events and slow
-   * replies even while its pings are missing (quorum.md 7.18).
-   */
-  #mayHoldLock(id: SessionId): boolean {
-    return this.#cluster.nodes.every(({ peer }) =>
-      !peer?.server || peer.tree?.ephemeralCountOf(id) !== 0
-    );
   }
 
   /** The end of a session may fire its own watches, and fails its open writes. */

@@ -4,7 +4,8 @@
 // 1. The first answer on a connection shows every write of the session's earlier connections that is
 //    ever executed.
 // 2. A client gives up after two thirds of its timeout without a byte, and a close may not reach it. So
-//    its session does not expire before that time has passed since its server wrote to it.
+//    a session with an ephemeral does not expire before that time has passed since its server wrote
+//    to it.
 
 import { hex, type SessionId, type Zxid } from "../base/ids.ts";
 import type { Millis } from "../ports.ts";
@@ -22,7 +23,7 @@ export interface FirstAnswer {
   readonly zxid: Zxid;
 }
 
-/** A frame that has reached a client, and lets it believe that it is connected. */
+/** A frame that has reached a client, and lets it believe that it still has its ephemerals. */
 export interface SignOfLife {
   readonly session: SessionId;
   readonly server: string;
@@ -75,6 +76,15 @@ export class SessionJudge {
   /** The client has connected to a server that does not make the second promise. */
   unbound(id: SessionId): void {
     this.#session(id).lastSign = null;
+  }
+
+  isEndedByForce(id: SessionId): boolean {
+    return this.#endedByForce.has(id);
+  }
+
+  /** The txn that a request has become; null if none is committed. */
+  zxidOf(id: SessionId, xid: number): Zxid | null {
+    return this.#session(id).writes.findLast((write) => write.xid === xid)?.zxid ?? null;
   }
 
   hasExpired(id: SessionId): boolean {

@@ -1,11 +1,12 @@
 // Conditions that test progress: a tree whose copy outlasts initLimit, little memory, links that
 // break in their handshake, a bare quorum, a reconfig that stays open, clients that wait for a new
 // leader, stalls in fits, short outages, short turns, lost disks, faults of clients,
-// other timeouts, and a standalone server. They have their own stream
-// of random numbers, so a run without them does not change.
+// other timeouts, a standalone server, the habits of other libraries, and bad days. They have their
+// own stream of random numbers, so a run without them does not change.
 
 import { MIB } from "../base/memory.ts";
 import type { Millis } from "../ports.ts";
+import { BAD_DAYS, type BadDay } from "./bad_days.ts";
 import {
   type Cluster,
   type ClusterOptions,
@@ -46,6 +47,10 @@ export interface Strains {
   readonly syncLimit: number | null;
   /** A server without other members or guests is a standalone one. */
   readonly mayStandAlone: boolean;
+  /** Clients ping and give up as other libraries do (habits.ts). */
+  readonly hasHabits: boolean;
+  /** The run ends with these (bad_days.ts). */
+  readonly badDays: readonly BadDay[];
 }
 
 export const NO_STRAINS: Strains = {
@@ -63,6 +68,8 @@ export const NO_STRAINS: Strains = {
   syncLimit: null,
   mayStandAlone: false,
   isDataLate: false,
+  hasHabits: false,
+  badDays: [],
 };
 
 /** With these, a link that is slow for the tree is still faster than the clients' writes. */
@@ -98,6 +105,8 @@ export function drawStrains(dice: SimRandom): Strains {
     syncLimit: dice.pick([null, null, 2, 3, 10]),
     mayStandAlone: !dice.oneIn(3),
     isDataLate: dice.oneIn(2),
+    hasHabits: !dice.oneIn(4),
+    badDays: [dice.pick(BAD_DAYS), dice.pick(BAD_DAYS)],
   };
 }
 

@@ -1,10 +1,11 @@
 // The clients of the simulator: sessions that move from member to member, write to shared
 // registers, create nodes of every kind, set watches, and record their requests and replies with
-// times. They use the same ClientSession as real clients. history.ts checks their histories.
+// times. They use the same ClientSession as real clients, with the pings of some library (habits.ts).
+// history.ts checks their histories.
 
 import type { Fault } from "../base/errors.ts";
 import { counterOf, hex, type SessionId, type Zxid } from "../base/ids.ts";
-import { ClientSession, type Reply, type SessionState } from "../client/session.ts";
+import type { ClientSession, Reply, SessionState } from "../client/session.ts";
 import { type LinkLoss, SessionLink } from "../client/session_link.ts";
 import type { Output } from "../codec/output.ts";
 import type { Millis } from "../ports.ts";
@@ -14,6 +15,7 @@ import type { ReconfigAsked } from "../server/request.ts";
 import { ErrorCode, OpCode } from "../txn/opcodes.ts";
 import { partHeader, readMultiResponse, writeMultiRequest } from "../wire/multi.ts";
 import { CLIENT_NETWORK, CLIENT_PORT, type Cluster, type Node } from "./cluster.ts";
+import { type Habit, OUR_HABIT, sessionWith } from "./habits.ts";
 import { SimNetwork } from "./network.ts";
 import { beginOperation, endOperation, type Operation } from "./operation.ts";
 import { Watcher } from "./watcher.ts";
@@ -48,6 +50,8 @@ export interface WorkloadOptions {
   readonly thinkMs: Millis;
   /** It then sends 1 to this many requests at once. */
   readonly burst: number;
+  /** That of our own client by default. */
+  readonly habit?: Habit;
 }
 
 /** One client: it has one session after another, on any member that accepts it. */
@@ -65,6 +69,9 @@ export class SimClient {
   expectsAnswers = false;
   /** It makes every second connection to one of these. */
   guests: readonly Door[] = [];
+  /** It connects only to this member. Null: to any. */
+  home: Node | null = null;
+  readonly habit: Habit;
   #proc: Process;
   #index = 0;
   #value = 0;
@@ -89,6 +96,7 @@ export class SimClient {
   constructor(number: number, cluster: Cluster, options: WorkloadOptions, handler: ClientHandler) {
     this.number = number;
     this.host = `${CLIENT_NETWORK}${number}`;
+    this.habit = options.habit ?? OUR_HABIT;
     this.#cluster = cluster;
     this.#options = options;
     this.#handler = handler;
@@ -115,6 +123,12 @@ export class SimClient {
   /** Sends no more operations; the session continues. */
   stop(): void {
     this.isStopped = true;
+  }
+
+  /** Ends as a killed process does. Its session expires. */
+  quit(): void {
+    this.stop();
+    this.#link.abandon();
   }
 
   get isConnected(): boolean {
@@ -151,6 +165,11 @@ export class SimClient {
   /** Sets a persistent watch on the register that {@link write} sets. */
   watchWrites(): void {
     if (this.isConnected) this.#watcher.watch("/r0", false);
+  }
+
+  /** Sets that register, if it is connected. */
+  writeWatched(): void {
+    if (this.isConnected) this.#set("/r0");
   }
 
   /** Sends as many requests as it may have open. */
@@ -241,7 +260,9 @@ export class SimClient {
   }
 
   #newSession(): ClientSession {
-    const session: ClientSession = new ClientSession({
+    const { habit } = this;
+    const dice = this.#cluster.world.random(`pings of client ${this.number}`);
+    const session: ClientSession = sessionWith(habit, dice, {
       event: (event, zxid) => this.#event(session, event, zxid),
       state: (state) => this.#state(session, state),
       authFailed: () => {},
@@ -277,7 +298,7 @@ export class SimClient {
   #dial(): void {
     if (!this.#link.isIdle) return;
     const random = this.#random;
-    const node = random.pick(this.#cluster.nodes);
+    const node = this.home ?? random.pick(this.#cluster.nodes);
     this.#guest = this.guests.length > 0 && random.oneIn(2) ? random.pick(this.guests) : null;
     this.#node = this.#guest === null ? node : null;
     this.#link.dial({ host: (this.#guest ?? node).host, port: CLIENT_PORT }, 2000);
@@ -289,7 +310,9 @@ export class SimClient {
 
   #lost(why: LinkLoss, fault: Fault | null): void {
     if (why === "nonsense") this.#handler.violation(`client ${this.number}: ${fault?.message}`);
-    const isOwed = why === "silent" && this.expectsAnswers && this.#isServed;
+    // One slow packet may outlast the wait for a ping, also on Java. answer_check.ts judges those.
+    const wasPatient = this.habit.givesUp !== "after a ping";
+    const isOwed = why === "silent" && wasPatient && this.expectsAnswers && this.#isServed;
     if (isOwed && !this.#awaitsFirstReceipt && !this.#isAnswerOnItsWay) {
       this.#handler.violation(`client ${this.number}: ${this.#node?.name} has stopped answering`);
     }

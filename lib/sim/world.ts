@@ -179,6 +179,8 @@ export class Process {
   readonly world: World;
   readonly name: string;
   isAlive = true;
+  /** When its latest pause ended. */
+  resumedAt: Millis = -Infinity;
   /**
    * Called with an uncaught error, before the process would end; returns false to throw it again.
    */
@@ -238,6 +240,7 @@ export class Process {
 
   resume(): void {
     const waiting = this.#paused ?? [];
+    if (this.isPaused) this.resumedAt = this.world.now;
     this.#paused = null;
     // In order but separately, because one of them may end or pause this process again.
     for (const task of waiting) this.after(0, task);
