@@ -94,10 +94,23 @@ export class Flow {
   throttledSince = 0;
 }
 
+/** What is known of the session's other connections. Only moves.ts writes these. */
+export class Move {
+  /** The session has moved or written elsewhere since our last write. Its client may have left. */
+  hasRival = false;
+  /** This connection has taken over its session, and the txn of that move has not come yet. */
+  awaitsTxn = false;
+  /** The same until the leader has answered the sync behind that move. */
+  awaitsSync = false;
+  /** Until then its writes may be stale; 0: they are not. */
+  doubtedUntil = 0;
+}
+
 export class Connection implements Watcher, Expiring {
   readonly client: ClientConn;
   readonly stats: ConnectionStats = new ConnectionStats();
   readonly flow: Readonly<Flow> = new Flow();
+  readonly move: Readonly<Move> = new Move();
   readonly frames: FrameSplitter;
   /** Java's form of the other side's address. */
   readonly address: string;
@@ -113,14 +126,6 @@ export class Connection implements Watcher, Expiring {
   isLocal = false;
   /** The client has stopped sending. */
   hasLeft = false;
-  /** The session has moved or written elsewhere since our last write. Its client may have left. */
-  hasRival = false;
-  /** It has taken over its session, and the txn of that move has not come yet. */
-  awaitsMove = false;
-  /** The same until the leader has answered the sync behind that move. */
-  isBehindMove = false;
-  /** Until then its writes may be stale; 0: they are not. Set by moves.ts. */
-  doubtedUntil = 0;
   /** The client gave a digest user or password beyond ASCII. Java may make another id from it. */
   hasWideDigest = false;
   /** A SASL exchange in progress; "over" after it, however it ended. */

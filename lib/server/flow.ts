@@ -309,9 +309,8 @@ export class FlowControl {
     this.goOn(conn);
   }
 
-  /** The leader has answered a sync. The first one of a session that has moved is ours. */
+  /** The leader has answered a sync, which may be the one behind the session's move. */
   synced(conn: Connection): void {
-    conn.isBehindMove = false;
     if (conn.flow.pausedFor !== "move") return this.answerWaiting(conn);
     this.#resume(conn);
     this.goOn(conn);

@@ -201,9 +201,8 @@ export class Handshake {
     } else if (backend.role === "read-only") {
       this.finish(conn, false);
     } else {
-      conn.awaitsMove = true;
       this.#asked.set(id, conn);
-      backend.revalidate(id, conn.timeoutMs);
+      state.moves.begin(conn);
     }
   }
 

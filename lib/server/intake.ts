@@ -182,7 +182,7 @@ export class Intake {
   /** Whether the next request is handled now. */
   #takes(conn: Connection, cost: Micros, op = 0): boolean {
     const { flow } = this.#state;
-    if (conn.isBehindMove && kindOf(op) === "write") flow.awaitMove(conn);
+    if (conn.move.awaitsSync && kindOf(op) === "write") flow.awaitMove(conn);
     const takes = !conn.flow.isThrottled && flow.hasTime(conn, cost);
     if (takes) flow.charge(conn, cost);
     return takes;
@@ -282,7 +282,7 @@ export class Intake {
 
   #request(conn: Connection, xid: number, op: number): void {
     const state = this.#state;
-    if (conn.doubtedUntil !== 0 && !state.moves.admits(conn, op)) return;
+    if (conn.move.doubtedUntil !== 0 && !state.moves.admits(conn, op)) return;
     const kind = kindOf(op);
     const isStale = conn.flow.throttledSince !== 0 && this.#waitedTooLong(conn, op);
     if (kind === "read" && !conn.isWaiting && !isStale && this.#read(conn, xid, op, 0)) return;

@@ -98,7 +98,7 @@ export class Keeping {
       const reason = this.#whyNotKept(conn) ?? (until <= state.mono ? "timeout" : null);
       if (reason === null) {
         conn.state = "kept";
-        conn.awaitsMove = false;
+        state.moves.kept(conn);
         this.#kept.push({ conn, until, untilElected: endAfter(LISTENING_MS + ELECTION_MS) });
       } else {
         this.#reasons.set(conn, reason);
@@ -205,7 +205,7 @@ export class Keeping {
     const { session } = conn;
     if (conn.state !== "open") return "handshake";
     if (conn.hasLeft) return "client_left";
-    if (conn.hasRival || (session?.owner ?? LOCAL) !== LOCAL) return "session_moved";
+    if (conn.move.hasRival || (session?.owner ?? LOCAL) !== LOCAL) return "session_moved";
     // It has not been read for a while, so its client may have left behind a write.
     if (conn.flow.isHeld && conn.flow.pausedFor === "memory") return "unsafe_request";
     // A leader drops the requests of a session that it is ending, so the line may have gaps.
@@ -244,7 +244,7 @@ export class Keeping {
 
   /** For a connection that the server or its client may have closed in the usual way. */
   #whyClosed(conn: Connection): CloseReason {
-    if (conn.hasRival) return "session_moved";
+    if (conn.move.hasRival) return "session_moved";
     return this.#reasons.get(conn) ?? (this.#exists(conn) ? "client_left" : "session_ended");
   }
 

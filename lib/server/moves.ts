@@ -16,7 +16,7 @@ import type { Millis, Trace } from "../ports.ts";
 import type { Applied } from "../tree/tree.ts";
 import { OpCode } from "../txn/opcodes.ts";
 import { isMove, type Txn } from "../txn/txn.ts";
-import type { Connection } from "./connection.ts";
+import type { Connection, Move } from "./connection.ts";
 import { PATIENCE_SHARE } from "./leases.ts";
 import { kindOf } from "./op_kinds.ts";
 import type { PendingRequests } from "./pending.ts";
@@ -45,6 +45,12 @@ export class Moves {
     this.#state = state;
   }
 
+  /** Asks the leader to make this member the owner of the connection's session. */
+  begin(conn: Connection): void {
+    moveOf(conn).awaitsTxn = true;
+    this.#state.backend.revalidate(conn.sessionId, conn.timeoutMs);
+  }
+
   /**
    * The leader has made this member the owner of the session. A sync is answered after all that the
    * leader has ordered until now, so the client's requests wait behind one.
@@ -52,9 +58,24 @@ export class Moves {
   holdRequests(conn: Connection): void {
     const { backend, pending, mono } = this.#state;
     const { sessionId } = conn;
-    conn.isBehindMove = true;
+    moveOf(conn).awaitsSync = true;
     pending.awaitSync(conn, mono);
     backend.sync({ sessionId, cxid: 0, op: OpCode.sync, body: ROOT, auth: [], owner: LOCAL });
+  }
+
+  /** The leader has answered a sync. The first one of a session that has moved is ours. */
+  synced(conn: Connection): void {
+    moveOf(conn).awaitsSync = false;
+  }
+
+  /** The role has ended. If the txn of its move has not come yet, it never will. */
+  kept(conn: Connection): void {
+    moveOf(conn).awaitsTxn = false;
+  }
+
+  /** For a txn of the connection's own. True: the leader has refused it, because the session moved. */
+  wasRefused(conn: Connection, applied: Applied): boolean {
+    return moveOf(conn).hasRival = hasMoved(applied);
   }
 
   /** For a txn that we did not send. Returns the connection whose client may have moved, or null. */
@@ -64,9 +85,9 @@ export class Moves {
     if (conn === undefined || hasMoved(applied)) return null;
     if (type === OpCode.createSession || type === OpCode.closeSession) return null;
     // If this is an earlier move than ours, ours follows, and counts as a rival. That is safe.
-    const isOwn = conn.awaitsMove && isMove(txn);
-    if (isOwn) conn.awaitsMove = false;
-    conn.hasRival = !isOwn;
+    const isOwn = conn.move.awaitsTxn && isMove(txn);
+    if (isOwn) moveOf(conn).awaitsTxn = false;
+    moveOf(conn).hasRival = !isOwn;
     return isOwn ? null : conn;
   }
 
@@ -76,13 +97,13 @@ export class Moves {
     // Nothing lies between such an observer and its client, so no close is lost or late.
     const seesClose = backend.role === "observer" && options.listensOnLoopbackOnly &&
       isLoopback(conn.address) && !conn.flow.isHeld;
-    if (!conn.isLocal && !seesClose) conn.doubtedUntil = Infinity;
+    if (!conn.isLocal && !seesClose) moveOf(conn).doubtedUntil = Infinity;
   }
 
   /** Whether the client may have sent this request before it moved, and may be harmed by it. */
   mayBeStale(conn: Connection, op: number): boolean {
     // A client that closes its session does not move.
-    return this.#state.mono < conn.doubtedUntil && kindOf(op) === "write" &&
+    return this.#state.mono < conn.move.doubtedUntil && kindOf(op) === "write" &&
       op !== OpCode.closeSession;
   }
 
@@ -95,8 +116,8 @@ export class Moves {
   admits(conn: Connection, op: number): boolean {
     const state = this.#state;
     if (!this.mayBeStale(conn, op)) {
-      const until = Math.min(conn.doubtedUntil, state.mono + PATIENCE_SHARE * conn.timeoutMs);
-      conn.doubtedUntil = state.mono < until ? until : 0;
+      const until = Math.min(conn.move.doubtedUntil, state.mono + PATIENCE_SHARE * conn.timeoutMs);
+      moveOf(conn).doubtedUntil = state.mono < until ? until : 0;
       return true;
     }
     const times = this.#closings.happened("", state.mono);
@@ -108,3 +129,6 @@ export class Moves {
     return false;
   }
 }
+
+/** The fields that other files can only read. */
+const moveOf = (conn: Connection): Move => conn.move;

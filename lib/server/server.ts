@@ -32,7 +32,7 @@ import { NO_OP, shortName } from "./op_kinds.ts";
 import { Parting } from "./parting.ts";
 import { Reads } from "./reads.ts";
 import { Reaper } from "./reaper.ts";
-import { errorOf, hasMoved, writeApplied } from "./replies.ts";
+import { errorOf, writeApplied } from "./replies.ts";
 import type { Backend, ClientConn, RoleName } from "./request.ts";
 import type { SessionTracker } from "./sessions.ts";
 import { type ServerDeps, ServerState } from "./state.ts";
@@ -183,7 +183,7 @@ export class Server {
     conn.hasLeft = true;
     this.#keeping?.close(conn, "client_left");
     // Its client may have moved on, and have found none of the writes that it sent here.
-    if (conn.isBehindMove || (conn.awaitsMove && conn.state === "deciding")) {
+    if (conn.move.awaitsSync || (conn.move.awaitsTxn && conn.state === "deciding")) {
       this.#state.close(conn);
     }
     return !conn.isPaused;
@@ -256,7 +256,9 @@ export class Server {
   synced(): void {
     this.#state.readClock();
     const conn = this.#state.pending.synced();
-    if (conn !== null) this.#state.flow.synced(conn);
+    if (conn === null) return;
+    this.#state.moves.synced(conn);
+    this.#state.flow.synced(conn);
   }
 
   /** At the end of each turn: one write per connection that has replies. */
@@ -439,8 +441,7 @@ export class Server {
   #answer(write: Waiting, applied: Applied): void {
     const { tree, outbox, mono } = this.#state;
     const { conn, op, xid } = write;
-    conn.hasRival = hasMoved(applied);
-    if (conn.hasRival) return this.#state.close(conn);
+    if (this.#state.moves.wasRefused(conn, applied)) return this.#state.close(conn);
     const out = conn.output();
     const at = out.reserve();
     const err = errorOf(applied);

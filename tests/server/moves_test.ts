@@ -3,6 +3,7 @@
 
 import assert from "node:assert/strict";
 import { describe } from "node:test";
+import { Move } from "../../lib/server/connection.ts";
 import { Moves } from "../../lib/server/moves.ts";
 import { LOCAL, moveRequest } from "../../lib/server/request.ts";
 import { ErrorCode, MOVE_XID, OpCode } from "../../lib/txn/opcodes.ts";
@@ -232,7 +233,7 @@ describe("after an election, a write", () => {
 
 /** The rules alone, with one connection of the session 7 and a timeout of 9 s. */
 function rules(facts) {
-  const conn = { sessionId: 7n, timeoutMs: 9000, hasRival: false, awaitsMove: false, ...facts };
+  const conn = { sessionId: 7n, timeoutMs: 9000, move: Object.assign(new Move(), facts) };
   const state = { mono: 1000, bySession: new Map([[7n, conn]]), closed: [], notes: [] };
   state.close = (one) => state.closed.push(one);
   state.note = (level, area, _, facts) => state.notes.push({ level, area, ...facts });
@@ -254,11 +255,11 @@ describe("a txn that this server has not sent", () => {
     ["is our move if we wait for one", move, 0, true, false, false],
     ["is the move of a rival otherwise", move, 0, false, true, false],
   ];
-  for (const [claim, sent, err, awaitsMove, hasRival, stillAwaits] of ROWS) {
+  for (const [claim, sent, err, awaitsTxn, hasRival, stillAwaits] of ROWS) {
     it(claim, () => {
-      const { moves, conn } = rules({ awaitsMove });
+      const { moves, conn } = rules({ awaitsTxn });
       assert.equal(moves.rivalledBy(sent, { err, parts: null }), hasRival ? conn : null);
-      assert.deepEqual([conn.hasRival, conn.awaitsMove], [hasRival, stillAwaits]);
+      assert.deepEqual([conn.move.hasRival, conn.move.awaitsTxn], [hasRival, stillAwaits]);
     });
   }
 });
@@ -274,7 +275,7 @@ describe("a request at 1 s on a connection in doubt", () => {
   for (const [claim, op, doubtedUntil, isAdmitted, until] of ROWS) {
     it(claim, () => {
       const { moves, conn, state } = rules({ doubtedUntil });
-      assert.deepEqual([moves.admits(conn, op), conn.doubtedUntil], [isAdmitted, until]);
+      assert.deepEqual([moves.admits(conn, op), conn.move.doubtedUntil], [isAdmitted, until]);
       assert.deepEqual(state.closed, isAdmitted ? [] : [conn]);
     });
   }
@@ -295,5 +296,5 @@ it("a member that takes a session sends a sync of the root, behind which the req
   moves.holdRequests(conn);
   const body = Uint8Array.of(0, 0, 0, 1, "/".charCodeAt(0));
   const sync = { sessionId: 7n, cxid: 0, op: OpCode.sync, body, auth: [], owner: LOCAL };
-  assert.deepEqual([calls, conn.isBehindMove], [[[conn, 1000], sync], true]);
+  assert.deepEqual([calls, conn.move.awaitsSync], [[[conn, 1000], sync], true]);
 });

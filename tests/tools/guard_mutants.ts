@@ -945,7 +945,7 @@ export const GUARD_MUTANTS = rows<string>(
   [
     "a write that a proxy delivers after the election is forwarded",
     "server/intake.ts",
-    "conn.doubtedUntil !== 0 &&",
+    "conn.move.doubtedUntil !== 0 &&",
     "false &&",
     "peer/moves",
   ],
