@@ -106,11 +106,27 @@ export class Move {
   doubtedUntil = 0;
 }
 
+/** For how long the client's session is certain to last. Only leases.ts writes these. */
+export class Lease {
+  /** Another server, or the passing of time, can end its session. With an ephemeral it needs a lease. */
+  applies = false;
+  /** Its last sign of life. */
+  usedAt = 0;
+  /** Learners: the numbers of the last report that tells a use, and of the last one that names it. */
+  usedIn = -1;
+  reportedIn = -1;
+  /** Learners: the last extension that was asked for. */
+  neededUntil = 0;
+  /** Learners: until when the leader is known to count the session as alive. */
+  countedUntil = 0;
+}
+
 export class Connection implements Watcher, Expiring {
   readonly client: ClientConn;
   readonly stats: ConnectionStats = new ConnectionStats();
   readonly flow: Readonly<Flow> = new Flow();
   readonly move: Readonly<Move> = new Move();
+  readonly lease: Readonly<Lease> = new Lease();
   readonly frames: FrameSplitter;
   /** Java's form of the other side's address. */
   readonly address: string;
@@ -148,15 +164,6 @@ export class Connection implements Watcher, Expiring {
   eventRound = -1;
   /** They leave at the end of this turn. Set by outbox.ts. */
   isDue = false;
-  /** Any bytes would tell the client that it still has its session (leases.ts). */
-  needsLease = false;
-  /**
-   * Learners: its last sign of life, the number of the report that tells it, and until when the
-   * leader is known to count its session as alive. Set by leases.ts.
-   */
-  usedAt = 0;
-  reportedIn = -1;
-  countedUntil = 0;
   /** Its name in the account of usage, and the ids that it was made from. Set by accounting.ts. */
   name = "";
   namedBy: readonly Id[] | null = null;

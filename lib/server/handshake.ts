@@ -67,7 +67,7 @@ export class Handshake {
     conn.readOnlyAsked = readOnly;
     conn.timeoutMs = Math.min(Math.max(request.timeOut, minSessionTimeoutMs), maxSessionTimeoutMs);
     conn.state = "deciding";
-    conn.usedAt = state.mono;
+    state.leases.asked(conn);
     // The socket of a session that moves is still read, so that a close behind its requests shows.
     state.flow.hold(conn, request.sessionId === 0n);
     if (request.sessionId === 0n) this.#begin(conn);
@@ -101,7 +101,7 @@ export class Handshake {
     conn.state = "open";
     if (!conn.isLocal) {
       conn.session = state.tracker?.get(conn.sessionId) ?? null;
-      state.leases.begin(conn, conn.usedAt);
+      state.leases.begin(conn);
     }
     state.idle.touch(conn, state.mono, conn.timeoutMs);
     state.flow.goOn(conn);

@@ -23,6 +23,7 @@ import { forwardRefusal, isUnknownBefore35 } from "./forwarding.ts";
 import type { Handshake } from "./handshake.ts";
 import type { LocalSessions } from "./local_sessions.ts";
 import { kindOf, NO_OP, shortName } from "./op_kinds.ts";
+import { passesBarrier } from "./pending.ts";
 import { LATER, type Reads } from "./reads.ts";
 import { LOCAL, type Request } from "./request.ts";
 import { SaslExchanges } from "./sasl.ts";
@@ -285,7 +286,8 @@ export class Intake {
     if (conn.move.doubtedUntil !== 0 && !state.moves.admits(conn, op)) return;
     const kind = kindOf(op);
     const isStale = conn.flow.throttledSince !== 0 && this.#waitedTooLong(conn, op);
-    if (kind === "read" && !conn.isWaiting && !isStale && this.#read(conn, xid, op, 0)) return;
+    const isNext = !conn.isWaiting || passesBarrier(conn, op);
+    if (kind === "read" && isNext && !isStale && this.#read(conn, xid, op, 0)) return;
     if (kind === null) {
       state.outbox.reply(conn, xid, -1n, ErrorCode.UNIMPLEMENTED);
       state.outbox.countSent(conn);
@@ -365,7 +367,7 @@ export class Intake {
   #read(conn: Connection, xid: number, op: number, waited: Millis): boolean {
     const { input, outbox, accounting, flow } = this.#state;
     const { session } = conn;
-    if (session !== null && session.owner !== LOCAL) {
+    if (session !== null && session.owner !== LOCAL && !conn.move.awaitsSync) {
       if (session.owner !== null) {
         this.#state.close(conn); // it has moved to another server
         return true;
@@ -432,15 +434,12 @@ export class Intake {
 
   /** False: the session is closing or gone, and the request is dropped. */
   #touch(conn: Connection): boolean {
-    const { local, tracker, mono } = this.#state;
+    const { leases, local, tracker, mono } = this.#state;
     const { session } = conn;
-    if (session !== null) {
-      const owner = conn.isLocal ? local : tracker;
-      return owner !== null && owner.touchSession(session, conn.timeoutMs, mono);
-    }
-    if (tracker !== null) return false;
-    this.#state.leases.used(conn);
-    return true;
+    leases.used(conn);
+    if (session === null) return tracker === null;
+    const owner = conn.isLocal ? local : tracker;
+    return owner !== null && owner.touchSession(session, conn.timeoutMs, mono);
   }
 
   /** The auth op is answered at once, before any request that waits. */

@@ -1,33 +1,38 @@
-// Decides for how long a server may send anything to a client (quorum.md 7.16). A client believes
-// that it has its session, and so its locks, for two thirds of its timeout after the last bytes that
-// it got. So it gets bytes only while its session is certain to last that long: it has a *lease*.
-// Without one its replies wait (outbox.ts), and it gives up by itself even if no close reaches it.
+// Decides for how long a server may send anything to a *holder*, a client with an ephemeral
+// (quorum.md 7.16). A client believes that it has its session, and so its locks, for two thirds of
+// its timeout after the last bytes that it got. So a holder gets bytes only while its session is
+// certain to last that long: it has a *lease*. Without one its replies wait (outbox.ts), and it gives
+// up by itself even if no close reaches it.
 //
 // Two servers could end the session sooner:
 //
-//   the leader       counts from the last request or report of that session that has arrived
+//   the leader       counts from the last request or report of that session that has arrived.
+//                    If bytes need more time, it is asked to extend the session
 //   the next leader  counts from its start, which is after a quorum last followed the present one
 //
 // Java has no such rule. A learner's reports must agree with LearnerSessionTracker.
 
+import { assert, present } from "../base/assert.ts";
 import { Deque } from "../base/deque.ts";
 import type { SessionId } from "../base/ids.ts";
 import type { Millis, Trace } from "../ports.ts";
-import type { Connection } from "./connection.ts";
+import type { Connection, Lease } from "./connection.ts";
 import type { Backend } from "./request.ts";
 import type { SessionTracker } from "./sessions.ts";
 
 /** A client gives up when its server is silent for this share of its session's timeout. */
 export const PATIENCE_SHARE = 2 / 3;
 /**
- * A client is closed when nothing is proved for this share of its timeout. Its last reported ping
+ * A holder is closed when nothing is proved for this share of its timeout. Its last reported ping
  * may be a third older, so its session is still alive. A leader's pause of a third, and the half
  * tick between two reports, are together less.
  */
 const UNPROVED_SHARE = 5 / 8;
 /** A silent holder is closed this share of its timeout before its session can expire. */
 const WARNING_SHARE = 1 / 8;
-/** A session of fewer ticks is reported when it is used, but only so often within its timeout. */
+/** A client that would be closed if it were a holder is looked at again after this share. */
+const LOOK_SHARE = WARNING_SHARE / 2;
+/** A holder's session of fewer ticks is reported when it is used, but only so often in its timeout. */
 const [SHORT_TICKS, EARLY_REPORTS_MAX] = [3, 16];
 
 /** The sessions in one answer to a PING, and until when the leader is asked to count each. */
@@ -35,9 +40,6 @@ interface Report {
   readonly conns: readonly Connection[];
   readonly untils: readonly Millis[];
 }
-
-/** Why a client may get no bytes now: its server must hear of the leader, or of the client. */
-export type Lapse = "unproved" | "silent";
 
 export interface LeaseDeps {
   readonly tree: { ephemeralCountOf(session: SessionId): number };
@@ -56,8 +58,8 @@ export class Leases {
   /** Grows whenever a lease may have become longer. */
   renewals = 0;
   readonly #state: LeaseDeps;
-  /** Learners: the connections that were used since the last report. */
-  #used: Connection[] = [];
+  /** Learners: the connections for the next report. */
+  #unreported: Connection[] = [];
   /** Reports that may not have arrived. They are numbered from 0. */
   readonly #reports = new Deque<Report>();
   #nextReport = 0;
@@ -67,8 +69,7 @@ export class Leases {
   #provedAt: Millis = -Infinity;
   readonly #createdAt: Millis;
   #roleBeganAt: Millis;
-  /** No connection that needs a lease has a shorter timeout. */
-  #shortestMs: Millis = Infinity;
+  #tickAt: Millis = Infinity;
   /** When {@link silentHolders} is due. */
   silenceAt: Millis = Infinity;
 
@@ -77,74 +78,117 @@ export class Leases {
     this.#createdAt = this.#roleBeganAt = state.mono;
   }
 
-  /** The client has a session of the ensemble, which the leader counts from `askedAt` or later. */
-  begin(conn: Connection, askedAt: Millis): void {
-    const { backend, tracker } = this.#state;
-    if (backend.provedAt === undefined) return;
-    conn.needsLease = true;
-    conn.countedUntil = askedAt + conn.timeoutMs;
-    this.#shortestMs = Math.min(this.#shortestMs, conn.timeoutMs);
-    if (tracker === null) this.used(conn);
+  /** The client has asked for a session. The leader counts it from now, or from later. */
+  asked(conn: Connection): void {
+    leaseOf(conn).usedAt = this.#state.mono;
+  }
+
+  /** The client has a session of the ensemble. It has sent nothing since it has asked for that. */
+  begin(conn: Connection): void {
+    if (this.#state.backend.provedAt === undefined) return;
+    const lease = leaseOf(conn);
+    lease.applies = true;
+    lease.countedUntil = lease.usedAt + conn.timeoutMs;
+    this.used(conn);
+    this.#tickAt = Math.min(this.#tickAt, this.#closesAt(conn.timeoutMs));
     this.silenceAt = Math.min(this.silenceAt, warningOf(conn));
   }
 
-  /** Asks the role what it has proved. Call this before {@link lapseOf}. */
+  /** A holder stays one while it is closed, although the end of its session deletes its ephemerals. */
+  closing(conn: Connection): void {
+    leaseOf(conn).applies &&= this.#hasEphemeral(conn);
+  }
+
+  /** Asks the role what it has proved. Call this before {@link covers} and {@link obtain}. */
   look(now: Millis): void {
     const provedAt = this.#state.backend.provedAt?.(now) ?? -Infinity;
+    assert(provedAt <= now || provedAt === Infinity, "no proof lies in the future");
     if (provedAt <= this.#provedAt) return;
     this.#provedAt = provedAt;
     this.renewals += 1;
   }
 
-  /** Null: the client may get bytes now. */
-  lapseOf(conn: Connection, now: Millis): Lapse | null {
-    if (!conn.needsLease) return null;
-    const believedUntil = now + PATIENCE_SHARE * conn.timeoutMs;
-    if (believedUntil > this.#provedAt + conn.timeoutMs) return "unproved";
-    if (believedUntil <= (conn.session?.deadline ?? conn.countedUntil)) return null;
-    if (conn.reportedIn >= this.#arrivedCount) return "unproved";
-    // Its pings may be lost, or its library pings late. Without an ephemeral it holds no lock.
-    return this.#state.tree.ephemeralCountOf(conn.sessionId) > 0 ? "silent" : null;
+  /** Whether the client may get bytes now. The tree is asked last, because a lookup is slow. */
+  covers(conn: Connection, now: Millis): boolean {
+    return (this.#isProved(conn, now) && isCounted(conn, now)) || !this.#isHolder(conn);
   }
 
-  get #arrivedCount(): number {
-    return this.#nextReport - this.#reports.size;
+  /** Like {@link covers}, for bytes that are due. It also asks for what they need. */
+  obtain(conn: Connection, now: Millis): boolean {
+    const until = neededUntil(conn, now);
+    const isProved = this.#isProved(conn, now);
+    const isShort = !isCounted(conn, now) || expiryOf(conn) < until;
+    if ((isProved && !isShort) || !this.#isHolder(conn)) return true;
+    if (conn.isOpen && !isSilent(conn, now)) {
+      if (isShort) this.#extend(conn, until, now);
+      this.#wantsRenewal ||= !isProved;
+    }
+    return isProved && isCounted(conn, now);
   }
 
-  // ---- the reports of a learner -------------------------------------------------------------------
-
-  /** The client has shown that it is alive. */
-  used(conn: Connection): void {
-    const { mono, options } = this.#state;
-    conn.usedAt = mono;
-    this.#include(conn);
-    if (conn.timeoutMs >= SHORT_TICKS * options.tickTimeMs || mono < this.#nextEarlyAt) return;
-    this.#nextEarlyAt = mono + conn.timeoutMs / EARLY_REPORTS_MAX;
-    this.#wantsRenewal = true;
-  }
-
-  /**
-   * Whether a short session was used since the last call. If its report waited half a tick, a pause
-   * of the leader could hold up its next ping for longer than its client waits.
-   */
+  /** Whether a lease wants the next proof and report at once. Each request is told once. */
   takeRenewalRequest(): boolean {
     const wants = this.#wantsRenewal;
     this.#wantsRenewal = false;
     return wants;
   }
 
+  #extend(conn: Connection, until: Millis, now: Millis): void {
+    const { tracker } = this.#state;
+    if (tracker !== null) return tracker.extend(conn.sessionId, until - now, now);
+    const { reportedIn } = conn.lease;
+    // A report that is on its way may be enough. Bytes that wait are tried again at its receipt.
+    if (reportedIn >= this.#arrivedCount && reportedIn < this.#nextReport) return;
+    leaseOf(conn).neededUntil = until;
+    this.#include(conn);
+    this.#wantsRenewal ||= !isCounted(conn, now);
+  }
+
+  #isProved({ timeoutMs }: Connection, now: Millis): boolean {
+    return now + PATIENCE_SHARE * timeoutMs <= this.#provedAt + timeoutMs;
+  }
+
+  #isHolder(conn: Connection): boolean {
+    return conn.lease.applies && (!conn.isOpen || this.#hasEphemeral(conn));
+  }
+
+  #hasEphemeral({ sessionId }: Connection): boolean {
+    return this.#state.tree.ephemeralCountOf(sessionId) > 0;
+  }
+
+  // ---- the reports of a learner -------------------------------------------------------------------
+
+  /** The client has shown that it is alive. */
+  used(conn: Connection): void {
+    const { mono, options, tracker } = this.#state;
+    const lease = leaseOf(conn);
+    lease.usedAt = mono;
+    if (tracker !== null || conn.isLocal) return;
+    lease.usedIn = this.#nextReport;
+    this.#include(conn);
+    // If the report of a short session waited half a tick, a pause of the leader could hold up its
+    // next ping for longer than its client waits.
+    if (conn.timeoutMs >= SHORT_TICKS * options.tickTimeMs || mono < this.#nextEarlyAt) return;
+    if (!this.#isHolder(conn)) return;
+    this.#nextEarlyAt = mono + conn.timeoutMs / EARLY_REPORTS_MAX;
+    this.#wantsRenewal = true;
+  }
+
   /**
-   * The sessions that were used since the last report, each with the time for which the leader is
-   * to count it. That is `spareMs` more than its timeout from its last use, so that its lease lasts
-   * until its next ping is reported.
+   * The sessions that were used or need an extension, each with the time for which the leader is to
+   * count it. That is `spareMs` more than its last use or its bytes need, so that its lease lasts
+   * until the next report has arrived.
    */
   report(spareMs: Millis): [SessionId, Millis][] {
-    const { mono } = this.#state;
-    const conns = this.#used;
-    this.#used = [];
-    const sessions = conns.map(({ sessionId, timeoutMs, usedAt }): [SessionId, Millis] => {
-      const moreMs = Math.floor(Math.max(0, usedAt + spareMs - mono));
-      return [sessionId, Math.min(timeoutMs + moreMs, 0x7fffffff)];
+    const { mono, backend } = this.#state;
+    const conns = this.#unreported;
+    this.#unreported = [];
+    const sessions = conns.map(({ sessionId, timeoutMs, lease }): [SessionId, Millis] => {
+      const until = Math.max(lease.usedAt + timeoutMs, lease.neededUntil);
+      // Less than the timeout could cut short what another member counts on, if the client has moved.
+      const isWhole = lease.usedIn === this.#nextReport || backend.mayShortenSessions === true;
+      const ms = Math.max(Math.floor(until + spareMs - mono), isWhole ? timeoutMs : 1);
+      return [sessionId, Math.min(ms, 0x7fffffff)];
     });
     this.#reports.push({ conns, untils: sessions.map(([, ms]) => mono + ms) });
     this.#nextReport += 1;
@@ -153,8 +197,8 @@ export class Leases {
 
   /** The oldest report that was not known to have arrived has reached the leader. */
   arrived(): void {
-    const report = this.#reports.shift();
-    report?.conns.forEach((conn, i) => conn.countedUntil = report.untils[i]);
+    const { conns, untils } = present(this.#reports.shift(), "the report of a receipt");
+    conns.forEach((conn, i) => leaseOf(conn).countedUntil = untils[i]);
     this.renewals += 1;
   }
 
@@ -163,53 +207,60 @@ export class Leases {
     const { connections, tracker, mono } = this.#state;
     const arrived = this.#arrivedCount;
     this.#roleBeganAt = mono;
-    this.#used = [];
+    this.#unreported = [];
     this.#reports.clear();
     this.#nextReport += 1;
     for (const conn of connections) {
-      conn.countedUntil = this.#provedAt + conn.timeoutMs;
-      const isNews = conn.reportedIn >= arrived || conn.out !== null;
-      if (tracker === null && conn.isOpen && !conn.isLocal && isNews) this.#include(conn);
+      const lease = leaseOf(conn);
+      lease.countedUntil = this.#provedAt + conn.timeoutMs;
+      if (tracker !== null || !conn.isOpen || lease.usedIn < arrived) continue;
+      lease.usedIn = this.#nextReport;
+      this.#include(conn);
     }
   }
 
-  #include(conn: Connection): void {
-    if (conn.reportedIn === this.#nextReport) return;
-    conn.reportedIn = this.#nextReport;
-    this.#used.push(conn);
+  get #arrivedCount(): number {
+    return this.#nextReport - this.#reports.size;
   }
 
-  // ---- clients that would wait in vain ------------------------------------------------------------
+  #include(conn: Connection): void {
+    if (conn.lease.reportedIn === this.#nextReport) return;
+    assert(!conn.isLocal, "the leader hears of no local session");
+    leaseOf(conn).reportedIn = this.#nextReport;
+    this.#unreported.push(conn);
+  }
+
+  // ---- holders that would wait in vain ------------------------------------------------------------
 
   /** When {@link tick} is due; null when never. */
   get deadline(): Millis | null {
-    const at = this.#closesAt(this.#shortestMs);
-    return at === Infinity ? null : at;
+    return this.#tickAt === Infinity ? null : this.#tickAt;
   }
 
   /** When this client must be closed, unless more is proved until then. */
-  closesAt({ needsLease, timeoutMs }: Connection): Millis {
-    return needsLease ? this.#closesAt(timeoutMs) : Infinity;
+  closesAt(conn: Connection): Millis {
+    return this.#isHolder(conn) ? this.#closesAt(conn.timeoutMs) : Infinity;
   }
 
   /**
-   * Closes clients while their sessions are alive, so that they can move. It also tells those that
+   * Closes holders while their sessions are alive, so that they can move. It also tells those that
    * do not notice a silent server while they send, as kazoo does not.
    */
   tick(): void {
     const state = this.#state;
     const { mono } = state;
+    if (mono < this.#tickAt) return;
     this.look(mono);
-    if (mono < (this.deadline ?? Infinity)) return;
     let closed = 0;
-    this.#shortestMs = Infinity;
+    this.#tickAt = Infinity;
     for (const conn of state.connections) {
-      if (!conn.isOpen || !conn.needsLease) continue;
-      if (mono < this.closesAt(conn)) {
-        this.#shortestMs = Math.min(this.#shortestMs, conn.timeoutMs);
-      } else {
+      if (!conn.isOpen || !conn.lease.applies) continue;
+      const at = this.#closesAt(conn.timeoutMs);
+      if (at <= mono && this.#hasEphemeral(conn)) {
         state.close(conn);
         closed += 1;
+      } else {
+        this.#tickAt = Math.min(this.#tickAt, at > mono ? at : mono + LOOK_SHARE * conn.timeoutMs);
       }
     }
     if (closed === 0) return;
@@ -223,20 +274,20 @@ export class Leases {
   }
 
   /**
-   * The clients with an ephemeral whose sessions are about to expire. If only its own packets are
-   * lost, kazoo learns that from nothing but a reset.
+   * The holders whose sessions are about to expire. If only its own packets are lost, kazoo learns
+   * that from nothing but a reset.
    */
   silentHolders(): Connection[] {
-    const { connections, tree, mono, note } = this.#state;
+    const { connections, mono, note } = this.#state;
     if (mono < this.silenceAt) return [];
     const silent: Connection[] = [];
     this.silenceAt = Infinity;
     for (const conn of connections) {
-      if (!conn.isOpen || !conn.needsLease) continue;
+      if (!conn.isOpen || !conn.lease.applies) continue;
       const at = warningOf(conn);
       // Many clients share one look, which may take half of their warning time.
-      const nextLook = Math.max(at, mono + WARNING_SHARE * conn.timeoutMs / 2);
-      if (at <= mono && tree.ephemeralCountOf(conn.sessionId) > 0) silent.push(conn);
+      const nextLook = Math.max(at, mono + LOOK_SHARE * conn.timeoutMs);
+      if (at <= mono && this.#hasEphemeral(conn)) silent.push(conn);
       else this.silenceAt = Math.min(this.silenceAt, nextLook);
     }
     const text = "closing silent clients, because their ephemerals are about to expire";
@@ -252,8 +303,30 @@ export class Leases {
   }
 }
 
-/** When a client must be told that it is not heard. */
-function warningOf({ session, countedUntil, usedAt, timeoutMs }: Connection): Millis {
-  const expiresAt = session?.deadline ?? Math.max(countedUntil, usedAt + timeoutMs);
-  return expiresAt - WARNING_SHARE * timeoutMs;
+/** Every library that is alive sends something within its patience, or gives up. */
+export const isSilent = ({ lease, timeoutMs }: Connection, now: Millis): boolean =>
+  now > lease.usedAt + PATIENCE_SHARE * timeoutMs;
+
+/** Whether the leader counts the session for as long as bytes of this time are believed. */
+const isCounted = ({ session, lease, timeoutMs }: Connection, now: Millis): boolean =>
+  now + PATIENCE_SHARE * timeoutMs <= (session?.deadline ?? lease.countedUntil);
+
+/**
+ * Until when bytes of this time need the session. Some libraries ping only after their patience
+ * without any traffic, and must not be closed as silent before that. The upper bound keeps a dead
+ * holder's lock for at most a third of its timeout longer.
+ */
+function neededUntil({ lease, timeoutMs }: Connection, now: Millis): Millis {
+  const untilPinged = now + (PATIENCE_SHARE + WARNING_SHARE + LOOK_SHARE) * timeoutMs;
+  return Math.min(untilPinged, lease.usedAt + 2 * PATIENCE_SHARE * timeoutMs);
 }
+
+/** When the session expires at the earliest, if all reports arrive. */
+const expiryOf = ({ session, lease, timeoutMs }: Connection): Millis =>
+  session?.deadline ?? Math.max(lease.countedUntil, lease.usedAt + timeoutMs);
+
+/** When a client must be told that it is not heard. */
+const warningOf = (conn: Connection): Millis => expiryOf(conn) - WARNING_SHARE * conn.timeoutMs;
+
+/** The fields that other files can only read. */
+const leaseOf = (conn: Connection): Lease => conn.lease;

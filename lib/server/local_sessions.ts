@@ -83,7 +83,7 @@ export class LocalSessions {
     conn.isLocal = false;
     conn.session = state.tracker?.track(sessionId, timeoutMs, state.mono) ?? null;
     if (conn.session !== null) conn.session.owner = LOCAL;
-    state.leases.begin(conn, state.mono);
+    state.leases.begin(conn);
     state.note("info", "server", "a local session becomes a global one", { id: hex(sessionId) });
     const body = new Output(4);
     body.int(timeoutMs);

@@ -19,7 +19,7 @@ import { OpCode } from "../txn/opcodes.ts";
 import type { Connection, ConnectionOutput, Splice } from "./connection.ts";
 import { Cost, costOfBytes } from "./costs.ts";
 import type { FlowControl } from "./flow.ts";
-import type { Lapse, Leases } from "./leases.ts";
+import { isSilent, type Leases } from "./leases.ts";
 import { OpCounts } from "./op_counts.ts";
 import type { Backend } from "./request.ts";
 import { SharedEvents } from "./shared_events.ts";
@@ -223,7 +223,7 @@ export class Outbox implements ConnectionOutput {
     this.#empty(conn, false);
     if (conn.state === "closed") return;
     conn.state = "closing";
-    this.#hangUp(conn, this.#leases.lapseOf(conn, this.#turn.mono) !== null);
+    this.#hangUp(conn, !this.#leases.covers(conn, this.#turn.mono));
   }
 
   /**
@@ -244,8 +244,8 @@ export class Outbox implements ConnectionOutput {
       this.#renewals = this.#leases.renewals;
       for (const conn of this.#unproved) this.#makeDue(conn);
     }
-    const needsProof = this.#flush(true, now);
-    if (this.#leases.takeRenewalRequest() || needsProof) this.#turn.backend.renewLeases?.();
+    this.#flush(true, now);
+    if (this.#leases.takeRenewalRequest()) this.#turn.backend.renewLeases?.();
   }
 
   /** At the end of a role. Without its lease, the connections that have replies are closed. */
@@ -259,36 +259,35 @@ export class Outbox implements ConnectionOutput {
     return this.#turn.backend.holdsLease?.(now) ?? true;
   }
 
-  /** True: a connection has begun to wait for the leader. */
-  #flush(mayAnswer: boolean, now: Millis): boolean {
+  #flush(mayAnswer: boolean, now: Millis): void {
     assert(this.#overflow === null, "nothing is sent between two roles");
     const dirty = this.#dirty;
     this.#turnBytes = 0;
     this.#sharedEvents.forget();
-    let needsProof = false;
     for (let conn = dirty.shift(); conn !== undefined; conn = dirty.shift()) {
       if (!mayAnswer) this.#turn.close(conn);
       conn.isDue = false;
-      const lapse = mayAnswer ? this.#leases.lapseOf(conn, now) : "unproved";
-      if (lapse !== null && conn.isOpen && conn.out !== null) {
-        needsProof ||= lapse === "unproved" && !this.#unproved.has(conn);
-        this.#awaitLease(conn, lapse, conn.out.size);
+      if (conn.isOpen && conn.out === null) continue;
+      const maySend = mayAnswer && this.#leases.obtain(conn, now);
+      if (!maySend && conn.isOpen) {
+        this.#awaitLease(conn, isSilent(conn, now));
         continue;
       }
-      this.#empty(conn, lapse === null && conn.state !== "closed");
-      if (conn.state === "closing") this.#hangUp(conn, lapse !== null && conn.needsLease);
+      this.#empty(conn, maySend && conn.state !== "closed");
+      if (conn.state === "closing") this.#hangUp(conn, !maySend && conn.lease.applies);
     }
-    return needsProof;
   }
 
-  #awaitLease(conn: Connection, lapse: Lapse, bytes: number): void {
+  /** `mayBeDead`: only a sign of life can end the wait. */
+  #awaitLease(conn: Connection, mayBeDead: boolean): void {
+    const bytes = conn.out?.size ?? 0;
     const more = bytes - (this.#unleased.get(conn) ?? 0);
     this.#unleased.set(conn, bytes);
     this.#unleasedBytes += more;
-    if (lapse === "unproved") this.#unproved.add(conn);
-    else this.#unproved.delete(conn);
-    // Overfull is twice the limit. Silent clients may be dead, and get half of it, as stalled ones do.
-    const weight = lapse === "silent" ? 4 : 1;
+    if (mayBeDead) this.#unproved.delete(conn);
+    else this.#unproved.add(conn);
+    // Overfull is twice the limit. Clients that may be dead get half of it, as stalled ones do.
+    const weight = mayBeDead ? 4 : 1;
     if (more > 0 && this.#turn.memory.isOverfull(weight * this.#unleasedBytes)) {
       this.#turn.disconnect(
         conn,
@@ -323,7 +322,7 @@ export class Outbox implements ConnectionOutput {
       const { out } = conn;
       if (out === null || out.size <= keptMax || conn === current) continue;
       if (conn.state !== "open" || conn.isPaused || conn.client.queued > 0) continue;
-      if (this.#leases.lapseOf(conn, now) === null) this.#empty(conn, true);
+      if (this.#leases.obtain(conn, now)) this.#empty(conn, true);
     }
   }
 

@@ -75,6 +75,8 @@ export interface Backend {
    * leader (leases.ts). Absent: its clients need no leases.
    */
   provedAt?(now: number): number;
+  /** Learners: a report replaces the time that a session has left, even by less, as in Java. */
+  readonly mayShortenSessions?: boolean;
   /** Members: replies wait for a lease, so the next proof and report are wanted at once. */
   renewLeases?(): void;
   /**

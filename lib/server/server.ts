@@ -219,6 +219,8 @@ export class Server {
     }
     if (header.type === OpCode.closeSession) {
       state.troubles.ending(header.clientId, write === null && header.cxid === 0);
+      // While its ephemerals are still there, so that a holder gets no last reply without a lease.
+      if (write === null) this.#closeSession(header.clientId);
     }
     const applied = tree.apply(txn, write !== null);
     const { mismatches } = tree.check;
@@ -459,9 +461,7 @@ export class Server {
     const name = applied.type === OpCode.error ? NO_OP : shortName(op);
     conn.withheldWrites += 1;
     outbox.answered(conn, name, xid, waited, size);
-    if (op !== OpCode.closeSession) return;
-    conn.needsLease = false; // the client knows that its session has ended
-    this.#state.close(conn);
+    if (op === OpCode.closeSession) this.#state.close(conn);
   }
 
   /** Continues with the requests that waited for one that was answered elsewhere. */

@@ -194,6 +194,7 @@ export class ServerState {
       this.bySession.delete(conn.sessionId);
       this.troubles.left(conn);
     }
+    this.leases.closing(conn);
     this.flow.forget(conn);
     this.slow.drained(conn);
     this.idle.remove(conn);
