@@ -21,7 +21,7 @@ import { readConnectRequest, readConnectResponse } from "../wire/client.ts";
 import { FrameSplitter } from "../wire/frames.ts";
 import { CLIENT_NETWORK, type Cluster, type Node } from "./cluster.ts";
 import type { SimLink } from "./network.ts";
-import type { SessionJudge } from "./session_judge.ts";
+import { type SessionJudge, showsState } from "./session_judge.ts";
 import { Soundness } from "./soundness.ts";
 
 const FRAME_MAX = 1 << 24;
@@ -61,7 +61,7 @@ interface Connection {
   /** Null until the server has accepted the handshake. */
   timeoutMs: Millis | null;
   answeredAt: Millis;
-  /** The session has moved here, and only pings were answered since. */
+  /** The session has moved here, and no reply has shown a state since. */
   isBehindMove: boolean;
   isHolder: boolean;
   /** When its last ephemeral went. */
@@ -190,7 +190,7 @@ export class AnswerCheck {
       const { xid, zxid } = readReplyHeader(new Input(frame));
       if (xid === Xid.watchEvent) {
         // A watch that is set again fires for an older change.
-        if (connection.isBehindMove) continue;
+        if (open[0]?.xid === Xid.setWatches) continue;
         const dueAt = this.#appliedAt(node, zxid);
         this.#judge(connection, { what: "an event", dueAt, needsLeader: false });
         continue;
@@ -198,7 +198,7 @@ export class AnswerCheck {
       const [request] = open.splice(open.findIndex((each) => each.xid === xid), 1);
       this.#judge(connection, this.#debtOf(connection, request, zxid));
       connection.answeredAt = this.#now;
-      if (request.op !== OpCode.ping) connection.isBehindMove = false;
+      if (showsState(request.xid)) connection.isBehindMove = false;
     }
   }
 
@@ -237,11 +237,10 @@ export class AnswerCheck {
   // ---- what Java would have done ------------------------------------------------------------------
 
   /** `zxid` is that of the reply; null if nothing tells what the reply waits for. */
-  #debtOf(connection: Connection, { op, readAt }: Request, zxid: Zxid | null): Debt {
+  #debtOf(connection: Connection, { xid, op, readAt }: Request, zxid: Zxid | null): Debt {
     const what = `the reply to ${opName(op)}`;
     const turnAt = Math.max(readAt, connection.answeredAt);
-    const isLocal = op === OpCode.ping ||
-      (kindOf(op) === "read" && !connection.isBehindMove);
+    const isLocal = kindOf(op) === "read" && !(connection.isBehindMove && showsState(xid));
     if (isLocal) return { what, dueAt: turnAt, needsLeader: false };
     const appliedAt = zxid === null ? this.#now : this.#appliedAt(connection.node, zxid);
     return { what, dueAt: Math.max(turnAt, appliedAt), needsLeader: true };
@@ -263,7 +262,7 @@ export class AnswerCheck {
     const involvesLeader = isHolder || needsLeader;
     if (!this.#isBoundSince(node, owedAt, involvesLeader)) return;
     const allowedMs = PROMPT_MS + (involvesLeader ? this.#soundness.slowMsSince(owedAt) : 0) +
-      (isHolder ? this.#waitForPingsMs(node) : 0);
+      (isHolder ? this.#relayMs(node) : 0);
     if (this.#now - owedAt <= allowedMs) return;
     this.#violation(
       `a client waits longer than on Java: ${node.name} has kept ${what} from ${client} for ` +
@@ -309,9 +308,11 @@ export class AnswerCheck {
     return isSilent ? heardAt[last + 1] ?? this.#now : at;
   }
 
-  /** A Java leader or master takes a report only as the answer to its next PING. */
-  #waitForPingsMs(node: Node): Millis {
-    const javas = this.#soundness.wayToLeader(node).filter(({ peer }) => !(peer instanceof Peer));
-    return javas.length * this.#cluster.tickMs / 2;
+  /**
+   * An observer master passes a report on only at its own next PING, and the receipt comes with the
+   * PING after that (quorum.md 7.16).
+   */
+  #relayMs(node: Node): Millis {
+    return this.#soundness.wayToLeader(node).length > 1 ? this.#cluster.tickMs : 0;
   }
 }

@@ -12,7 +12,7 @@ import { FrameSplitter } from "../wire/frames.ts";
 import { CLIENT_NETWORK, type Cluster, type Node } from "./cluster.ts";
 import { CommittedHistory } from "./committed_history.ts";
 import type { SimLink } from "./network.ts";
-import { SessionJudge } from "./session_judge.ts";
+import { SessionJudge, showsState } from "./session_judge.ts";
 
 const FRAME_MAX = 1 << 24;
 const LENGTH_SIZE = 4;
@@ -163,7 +163,7 @@ export class SessionChecks {
 
   #replied(connection: Connection, session: SessionId, { xid, zxid, err }: ReplyHeader): void {
     const { server, earlierXid } = connection;
-    if (earlierXid === null || xid === Xid.ping || xid === Xid.watchEvent) return;
+    if (earlierXid === null || !showsState(xid) || xid === Xid.watchEvent) return;
     // These two refuse the session, and show no state.
     if (err === ErrorCode.SESSIONMOVED || err === ErrorCode.SESSIONEXPIRED) return;
     connection.earlierXid = null;

@@ -9,10 +9,13 @@
 
 import { hex, type SessionId, type Zxid } from "../base/ids.ts";
 import type { Millis } from "../ports.ts";
-import { OpCode } from "../txn/opcodes.ts";
+import { OpCode, Xid } from "../txn/opcodes.ts";
 import { isRefusedMulti, type Txn } from "../txn/txn.ts";
 
-/** The first answer on a connection to anything but a ping. */
+/** The replies to pings and to setWatches have no body, so they tell nothing of earlier writes. */
+export const showsState = (xid: number): boolean => xid !== Xid.ping && xid !== Xid.setWatches;
+
+/** The first answer on a connection that shows a state. */
 export interface FirstAnswer {
   readonly session: SessionId;
   /** The name of the server that gave it. */

@@ -51,10 +51,12 @@ export class Soundness {
     if (leader !== node && ![node, ...this.wayToLeader(node)].every(isInTouch)) return false;
     const role = leader.peer?.server?.role;
     if (role !== "leader") return role === "standalone";
-    const { nodes, files, isQuorum } = this.#cluster;
+    const { nodes, voters, files, isQuorum } = this.#cluster;
     const sids = nodes
       .filter((each) => each === leader || (this.#above(each) === leader && isInTouch(each)))
       .map(({ sid }) => sid);
+    // An oracle lets its favourite go on alone only when the other voter has been given up.
+    if (voters.length === 2 && voters.some(({ sid }) => !sids.includes(sid))) return false;
     return files === null ? isQuorum(sids) : leader.memberships.every((m) => quorumOf(m)(sids));
   }
 
