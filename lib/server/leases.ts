@@ -90,7 +90,7 @@ export class Leases {
     lease.applies = true;
     lease.countedUntil = lease.usedAt + conn.timeoutMs;
     this.used(conn);
-    this.#tickAt = Math.min(this.#tickAt, this.#closesAt(conn.timeoutMs));
+    this.#tickAt = Math.min(this.#tickAt, this.closesAt(conn));
     this.silenceAt = Math.min(this.silenceAt, warningOf(conn));
   }
 
@@ -119,11 +119,11 @@ export class Leases {
     const isProved = this.#isProved(conn, now);
     const isShort = !isCounted(conn, now) || expiryOf(conn) < until;
     if ((isProved && !isShort) || !this.#isHolder(conn)) return true;
-    if (conn.isOpen && !isSilent(conn, now)) {
-      if (isShort) this.#extend(conn, until, now);
-      this.#wantsRenewal ||= !isProved;
-    }
-    return isProved && isCounted(conn, now);
+    const isAlive = conn.isOpen && !isSilent(conn, now);
+    if (isAlive && isShort) this.#extend(conn, until, now);
+    if (isProved && isCounted(conn, now)) return true;
+    this.#wantsRenewal ||= isAlive;
+    return false;
   }
 
   /** Whether a lease wants the next proof and report at once. Each request is told once. */
@@ -141,7 +141,6 @@ export class Leases {
     if (reportedIn >= this.#arrivedCount && reportedIn < this.#nextReport) return;
     leaseOf(conn).neededUntil = until;
     this.#include(conn);
-    this.#wantsRenewal ||= !isCounted(conn, now);
   }
 
   #isProved({ timeoutMs }: Connection, now: Millis): boolean {
@@ -237,9 +236,15 @@ export class Leases {
     return this.#tickAt === Infinity ? null : this.#tickAt;
   }
 
-  /** When this client must be closed, unless more is proved until then. */
-  closesAt(conn: Connection): Millis {
-    return this.#isHolder(conn) ? this.#closesAt(conn.timeoutMs) : Infinity;
+  /**
+   * Until when this client can wait for a proof, and still has time to move with its session. Proofs
+   * come every half tick, and a new role needs time for its first.
+   */
+  closesAt({ lease, timeoutMs }: Connection): Millis {
+    if (!lease.applies) return Infinity;
+    const since = Math.max(this.#provedAt, this.#createdAt);
+    const earliest = Math.max(since, this.#roleBeganAt) + this.#state.options.tickTimeMs;
+    return Math.max(since + UNPROVED_SHARE * timeoutMs, earliest);
   }
 
   /**
@@ -255,7 +260,7 @@ export class Leases {
     this.#tickAt = Infinity;
     for (const conn of state.connections) {
       if (!conn.isOpen || !conn.lease.applies) continue;
-      const at = this.#closesAt(conn.timeoutMs);
+      const at = this.closesAt(conn);
       if (at <= mono && this.#hasEphemeral(conn)) {
         state.close(conn);
         closed += 1;
@@ -293,13 +298,6 @@ export class Leases {
     const text = "closing silent clients, because their ephemerals are about to expire";
     if (silent.length > 0) note("info", "server", text, { closed: silent.length });
     return silent;
-  }
-
-  /** Proofs come every half tick, and a new role needs time for its first. */
-  #closesAt(timeoutMs: Millis): Millis {
-    const since = Math.max(this.#provedAt, this.#createdAt);
-    const earliest = Math.max(since, this.#roleBeganAt) + this.#state.options.tickTimeMs;
-    return Math.max(since + UNPROVED_SHARE * timeoutMs, earliest);
   }
 }
 

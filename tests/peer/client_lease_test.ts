@@ -1,4 +1,4 @@
-// A client learns that it is cut off before its session can expire, even if no close reaches it. A
+// A holder learns that it is cut off before its session can expire, even if no close reaches it. A
 // pause of the leader, or a sound day, costs it nothing (quorum.md 7.16).
 
 import assert from "node:assert/strict";
@@ -206,8 +206,8 @@ it("a leader's pause of a third of the shortest timeout takes at most half of ka
 
 describe("on a sound day no read waits for a lease", () => {
   for (const [name, row] of Object.entries(SERVERS)) {
-    // A zkpeer leader renews leases on demand, so there even a session of half a tick is served.
-    const isOnDemand = !name.includes("Java") && !row[0].settings && !name.includes("guest");
+    // Members renew leases on demand, so there even a session of half a tick is served.
+    const isOnDemand = !name.includes("guest");
     it(
       name,
       () =>
@@ -228,13 +228,78 @@ describe("on a sound day no read waits for a lease", () => {
   }
 });
 
+/** From now on the holder's pings are lost, as if its library sent none. Events still reach it. */
+async function fallSilent(sim, server, zk) {
+  const writer = await sim.at(sim.leader);
+  await zk.exists("/news", { watch: true });
+  sim.cluster.internet.cut(sim.hostOf(zk), server.host);
+  return writer;
+}
+
+const isFreeAt = ({ peer }) => () => peer.tree.get("/lock") === undefined;
+
+describe("a holder that has not pinged for 3/5 of its timeout gets an event, and then dies", () => {
+  const TIMEOUT_MS = 24_000;
+  for (const [name, row] of Object.entries(SERVERS)) {
+    const isRelayed = row[0].settings !== undefined;
+    // Where less could shorten a session, the extension is a whole timeout.
+    const keptMs = TIMEOUT_MS * (isRelayed || name.includes("Java") ? 3 / 5 + 1 : 4 / 3);
+    const story = async (sim, server, zk) => {
+      const writer = await fallSilent(sim, server, zk);
+      const silentSince = sim.world.now;
+      await sim.sleep(3 / 5 * TIMEOUT_MS);
+      await writer.create("/news");
+      await sim.until(() => zk.seen.length > 0, 50);
+      sim.cutOff(zk);
+      await sim.until(isFreeAt(sim.leader), silentSince + keptMs + 2 * TICK_MS - sim.world.now);
+      assert.deepEqual(zk.seen.slice(0, 2), ["event 1 /news", "suspended"]);
+    };
+    it(name, () => stories(row, [TIMEOUT_MS], story, {}, [1, 3]));
+  }
+});
+
+it("an event at the old member of a session that has moved does not shorten it under Java", () =>
+  stories(
+    SERVERS["a follower of a Java leader"],
+    [36_000],
+    async (sim, server, zk) => {
+      const writer = await fallSilent(sim, server, zk);
+      await sim.sleep(20_000);
+      const moved = sim.client({ timeoutMs: zk.timeoutMs }, [sim.others[1]]);
+      Object.assign(moved.session, { id: zk.sessionId, password: zk.session.password });
+      await moved.exists("/lock");
+      sim.cutOff(moved);
+      await sim.sleep(TICK_MS);
+      await writer.create("/news");
+      await sim.sleep(zk.timeoutMs - TICK_MS - 100);
+      assert.deepEqual([moved.sessionId, isFreeAt(sim.leader)()], [zk.sessionId, false]);
+    },
+    {},
+    [1],
+  ));
+
+describe("a client gives up before its first lock is free, if its server is cut off as it gets it", () => {
+  for (const [name, row] of Object.entries(SERVERS)) {
+    const story = async (sim, server, zk, dice) => {
+      const { internet, nodes } = sim.cluster;
+      await zk.delete("/lock");
+      await sim.sleep(dice.below(zk.timeoutMs / 3));
+      zk.create("/lock", "", { ephemeral: true }).catch(() => {});
+      await sim.until(() => nodes.every((node) => !isFreeAt(node)()));
+      for (const { host } of nodes) internet.cut(server.host, host);
+      await assertToldFirst(sim, server, zk, dice);
+    };
+    it(name, () => stories(row, [4000, 13_000], story, { syncLimit: "10" }, [1, 2]));
+  }
+});
+
 it("the lock of a dead client is free within its timeout and one and a half ticks, as in Java", async () => {
   for (const name of ["a leader", "a follower", "a follower of a Java leader"]) {
     await stories(SERVERS[name], [6000], async (sim, _, zk) => {
       await zk.exists("/");
       sim.cutOff(zk);
       await sim.sleep(6000 - 50);
-      const isFree = () => sim.leader.peer.tree.get("/lock") === undefined;
+      const isFree = isFreeAt(sim.leader);
       assert.equal(isFree(), false);
       await sim.until(isFree, 1.5 * TICK_MS + 100);
     });

@@ -3,19 +3,41 @@
 
 import assert from "node:assert/strict";
 import { describe } from "node:test";
+import { expiryRequest } from "../../lib/server/request.ts";
 import { OpCode } from "../../lib/txn/opcodes.ts";
 import { createPart, txnOf } from "../support/data/tree_txns.ts";
 import { FakeLearner } from "../support/fakes/learner.ts";
-import { endTurn, FakeServer } from "../support/fakes/server.ts";
+import { endTurn, FakeServer, TICK } from "../support/fakes/server.ts";
 import { it } from "../support/fakes/story.ts";
 import { createBody, frameOf } from "../support/safety/hazards.ts";
 
 const TIMEOUT_MS = 9000;
 
-function connected(options, isLocal) {
+const createLock = (client) =>
+  client.ask(OpCode.create, (out) => {
+    out.raw(createBody(`/lock-${client.sessionId}`).subarray(0, -4));
+    out.int(1);
+  });
+
+function holderAt(learner, timeoutMs = TIMEOUT_MS) {
+  const client = learner.connect(timeoutMs);
+  createLock(client);
+  learner.hear();
+  learner.deliver();
+  assert.equal(client.replies().length, 1);
+  return client;
+}
+
+function provedLearner(options, isLocal) {
   const learner = new FakeLearner("follower", options, isLocal, isLocal);
   learner.prove();
-  return [learner, learner.connect(TIMEOUT_MS)];
+  return learner;
+}
+
+/** A learner, and a client with an ephemeral. */
+function connected(options) {
+  const learner = provedLearner(options);
+  return [learner, holderAt(learner)];
 }
 
 const isAnswered = (client) => {
@@ -37,7 +59,7 @@ function change(learner, path) {
   endTurn(learner);
 }
 
-describe("a client is answered", () => {
+describe("a holder is answered", () => {
   const ROWS = [
     ["for a third of its timeout after the last proof", (learner, client) => {
       isAnswered(client);
@@ -67,21 +89,24 @@ describe("a client is answered", () => {
     });
   }
 
-  it("as soon as the receipt comes, for which it has asked once", () => {
+  it("as soon as the receipt comes, for which it asks meanwhile", () => {
     const [learner, client] = connected();
     learner.mono += 4000;
     assert.deepEqual([isAnswered(client), isAnswered(client)], [false, false]);
+    learner.server.touched();
     learner.prove();
-    assert.deepEqual([client.take().length, learner.urgentProbes], [0, 1]);
-    report(learner);
+    assert.deepEqual([client.take().length, learner.urgentProbes], [0, 3]);
+    learner.server.reportArrived();
+    endTurn(learner);
     assert.equal(client.take().length, 40);
   });
 
   it("at any time while its session is local, but not after its upgrade", () => {
-    const [learner, client] = connected({}, true);
+    const learner = provedLearner({}, true);
+    const client = learner.connect(TIMEOUT_MS);
     learner.mono += 5000;
     assert.equal(isAnswered(client), true);
-    client.ask(OpCode.create, (out) => (out.raw(createBody("/a").subarray(0, -4)), out.int(1)));
+    createLock(client);
     learner.hear();
     learner.deliver();
     assert.equal(client.take().length, 0);
@@ -99,30 +124,80 @@ describe("a client is answered", () => {
   });
 });
 
-it("a client without an ephemeral that pings late gets its events, but only while the proof is new", () => {
-  const [learner, client] = connected();
-  watchAll(client);
-  report(learner);
-  learner.mono += 5000;
-  change(learner, "/a");
-  assert.equal(client.replies().length, 0);
-  learner.prove();
-  assert.equal(client.replies().length, 1);
-});
+describe("a client without an ephemeral", () => {
+  function plain() {
+    const learner = provedLearner();
+    return [learner, learner.connect(TIMEOUT_MS)];
+  }
 
-const createLock = (client) =>
-  client.ask(OpCode.create, (out) => (out.raw(createBody("/lock").subarray(0, -4)), out.int(1)));
+  it("gets its replies and events without a proof, and is not closed", () => {
+    const [learner, client] = plain();
+    watchAll(client);
+    learner.mono += 7000;
+    learner.server.tick();
+    change(learner, "/a");
+    assert.deepEqual([client.replies().length, isAnswered(client)], [1, true]);
+    assert.deepEqual([client.isClosed, learner.urgentProbes], [false, 0]);
+  });
 
-describe("a client with an ephemeral gets no event while its pings are missing", () => {
-  it("at a learner, until the next ping has its receipt", () => {
-    const [learner, client] = connected();
+  it("needs a lease for the reply to its first one, and none after it has deleted that", () => {
+    const [learner, client] = plain();
+    learner.mono += 4000;
+    const repliesAfter = (
+      ask,
+    ) => (ask(), learner.hear(), learner.deliver(), client.replies().length);
+    assert.equal(repliesAfter(() => createLock(client)), 0);
+    const remove = (out) => (out.ustring(`/lock-${client.sessionId}`), out.int(-1));
+    assert.equal(repliesAfter(() => client.ask(OpCode.delete, remove)), 2);
+  });
+
+  it("does not hear of its first one if its session has expired meanwhile", () => {
+    const [learner, client] = plain();
     createLock(client);
     learner.hear();
+    learner.leader.standalone.submit(expiryRequest(client.sessionId, learner.owner));
+    learner.mono += 4000;
     learner.deliver();
-    client.replies();
+    assert.deepEqual([client.take().length, client.isReset], [0, true]);
+  });
+
+  it("is closed as by Java when its session expires", () => {
+    const [learner, client] = plain();
+    learner.leader.standalone.submit(expiryRequest(client.sessionId, learner.owner));
+    learner.mono += TIMEOUT_MS;
+    learner.deliver();
+    assert.deepEqual([client.isClosed, client.isReset], [true, false]);
+  });
+});
+
+describe("a holder that has not pinged for over a third of its timeout", () => {
+  it("gets an event at a learner as soon as the leader has extended its session", () => {
+    const [learner, client] = connected();
     watchAll(client);
     report(learner);
-    learner.mono += 3001;
+    learner.mono += 6000;
+    learner.prove();
+    change(learner, "/a");
+    assert.deepEqual([client.take().length, learner.urgentProbes], [0, 1]);
+    assert.deepEqual([report(learner, 500), client.replies().length], [[6500], 1]);
+  });
+
+  it("gets the reply to a write whose flush has taken that long", () => {
+    const server = new FakeServer({ instant: false });
+    const client = server.connect(TIMEOUT_MS);
+    createLock(client);
+    server.mono += 6000;
+    server.flush();
+    assert.equal(client.replies().length, 1);
+  });
+});
+
+describe("a holder gets no event after two thirds of its timeout without a ping", () => {
+  it("at a learner, until the next ping has its receipt", () => {
+    const [learner, client] = connected();
+    watchAll(client);
+    report(learner);
+    learner.mono += 6001;
     learner.prove();
     change(learner, "/a");
     assert.deepEqual([client.take().length, learner.urgentProbes], [0, 0]);
@@ -143,7 +218,8 @@ describe("a client with an ephemeral gets no event while its pings are missing",
       return client.replies().length;
     };
     // The session expires at the next whole tick, so its lease is that much longer.
-    assert.deepEqual([eventsAfter(4000, "/a"), eventsAfter(1, "/b")], [1, 0]);
+    const counts = [eventsAfter(6000, "/a"), eventsAfter(TICK, "/b"), eventsAfter(1, "/c")];
+    assert.deepEqual(counts, [1, 1, 0]);
     client.raw(frameOf(-2, OpCode.ping, new Uint8Array()));
     assert.deepEqual(client.replies().map(({ header }) => header.xid), [-1, -2]);
   });
@@ -155,7 +231,7 @@ describe("a client with an ephemeral gets no event while its pings are missing",
     client.replies();
     watchAll(client);
     server.limits.budgetBytes = 0;
-    server.mono += 5000;
+    server.mono += 6001;
     const closed = [1, 2].map((i) => {
       change(server, `/${i}`.padEnd(300_000, "x"));
       return client.isClosed;
@@ -176,7 +252,7 @@ it("a report asks for the spare time from the last use on, and never for less th
 
 it("clients are closed 5/8 of their timeout after the last proof, without what has waited", () => {
   const [learner, short] = connected();
-  const long = learner.connect(16_000);
+  const long = holderAt(learner, 16_000);
   const began = learner.mono;
   learner.mono += 5500;
   for (const client of [short, long]) isAnswered(client);
@@ -205,7 +281,7 @@ it("a hold that fails resets the clients whose replies are still on their way, a
 
 it("the next leader hears of a client whose report had no receipt, and of no idle one", () => {
   const [learner, active] = connected();
-  const idle = learner.connect(TIMEOUT_MS);
+  const idle = holderAt(learner);
   report(learner, 5000);
   isAnswered(active);
   learner.server.touched();

@@ -81,6 +81,49 @@ describe("the first read after a reconnect waits for a write of the old connecti
   });
 });
 
+describe("while a reconnect waits for the disk", () => {
+  const xidsOf = (client) => client.replies().map(({ header }) => header.xid);
+  const setWatches = (client) =>
+    client.ask(
+      OpCode.setWatches,
+      (out) => (out.long(0n), [0, 0, 0].forEach((n) => out.int(n))),
+      -8,
+    );
+  const SERVERS = {
+    "a learner"() {
+      const learner = new FakeLearner();
+      const old = learner.leader.connect();
+      learner.deliver();
+      return [arrive(learner, old.sessionId), () => learner.hear()];
+    },
+    "a standalone server"() {
+      const server = new FakeServer({ instant: false });
+      const old = server.connect();
+      create(old);
+      const client = server.dial();
+      client.connect(10_000, { id: old.sessionId });
+      client.welcome();
+      return [client, () => server.flush()];
+    },
+  };
+  for (const [name, reconnect] of Object.entries(SERVERS)) {
+    it(`${name} answers the client's watches and pings`, () => {
+      const [client] = reconnect();
+      for (const ask of [setWatches, ping, ping]) ask(client);
+      assert.deepEqual(xidsOf(client), [-8, -2, -2]);
+    });
+
+    it(`${name} lets no ping pass a read`, () => {
+      const [client, commit] = reconnect();
+      exists(client);
+      ping(client);
+      assert.deepEqual(xidsOf(client), []);
+      commit();
+      assert.deepEqual(xidsOf(client), [1, -2]);
+    });
+  }
+});
+
 it("an expired session causes no sync and no txn", () => {
   const learner = new FakeLearner();
   learner.dial().connect(10_000, { id: 77n });

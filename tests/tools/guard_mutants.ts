@@ -938,8 +938,8 @@ export const GUARD_MUTANTS = rows<string>(
   [
     "a member takes a Java leader for one that logs moves",
     "peer/roles/learner.ts",
-    "this.forgetsMoves = ageMs === undefined;",
-    "this.forgetsMoves = false;",
+    "this.#isLeaderJava = ageMs === undefined;",
+    "this.#isLeaderJava = false;",
     "peer/moves",
   ],
   [
@@ -952,14 +952,14 @@ export const GUARD_MUTANTS = rows<string>(
   [
     "a member sends replies without a lease",
     "server/leases.ts",
-    "if (!conn.needsLease) return null;",
-    "return null;",
+    "if (isProved && isCounted(conn, now)) return true;",
+    "return true;",
     "peer/client_lease",
   ],
   [
     "a lease does not depend on the reports of its session",
     "server/leases.ts",
-    "(conn.session?.deadline ?? conn.countedUntil)",
+    "(session?.deadline ?? lease.countedUntil)",
     "Infinity",
     "server/leases",
   ],
@@ -973,9 +973,37 @@ export const GUARD_MUTANTS = rows<string>(
   [
     "events reach the holder of a lock whose pings are lost",
     "server/leases.ts",
-    '> 0 ? "silent" : null',
-    "> 0 ? null : null",
+    "conn.isOpen && !isSilent(conn, now)",
+    "conn.isOpen",
     "server/leases",
+  ],
+  [
+    "a client without an ephemeral waits for a lease",
+    "server/leases.ts",
+    "(!conn.isOpen || this.#hasEphemeral(conn))",
+    "true",
+    "server/leases",
+  ],
+  [
+    "the holder of an expired session gets its last replies",
+    "server/server.ts",
+    "if (write === null) this.#closeSession(header.clientId);",
+    "",
+    "server/leases",
+  ],
+  [
+    "a learner waits for a Java leader's PING with an extension",
+    "peer/roles/learner.ts",
+    "this.#isLeaderJava && !this.isRelayed",
+    "false",
+    "peer/client_lease",
+  ],
+  [
+    "an extension shortens a session that has moved under a Java leader",
+    "peer/roles/learner.ts",
+    "this.#isLeaderJava !== false || this.isRelayed",
+    "false",
+    "peer/client_lease",
   ],
   [
     "an observer master forwards the write of an observer that its client has left",
@@ -994,7 +1022,7 @@ export const GUARD_MUTANTS = rows<string>(
   [
     "an observer master lets a probe overtake two reports",
     "peer/roles/observer_port.ts",
-    "this.#heldProbes ??= [];",
+    "this.#heldProbes ??= 0;",
     "{}",
     "peer/client_lease",
   ],

@@ -79,8 +79,8 @@ class Stage extends HeldClients {
     sasl: null,
   };
 
-  constructor(settings = {}) {
-    super({ settings: { "4lw.commands.whitelist": "*", ...settings } });
+  constructor(settings = {}, kinds = []) {
+    super({ kinds, settings: { "4lw.commands.whitelist": "*", ...settings } });
     this.cluster.internet.tap = (_, bytes) => this.sent.push(toHex(bytes));
   }
 
@@ -115,6 +115,18 @@ class Stage extends HeldClients {
     }, () => {});
     return address;
   }
+}
+
+/** A follower of such a leader has wanted to renew its leases. */
+async function renewing(leader) {
+  const stage = new Stage({}, ["zkpeer", "zkpeer", leader]);
+  await stage.run(async () => {
+    await stage.sleep(100);
+    const [{ proc, peer }] = stage.others;
+    proc.run(() => peer.server.backend.renewLeases());
+    await stage.sleep(100);
+  });
+  return stage;
 }
 
 const knocks = (consults) => ([greeting]) => {
@@ -354,13 +366,11 @@ const CHECKS = {
     assert.deepEqual(packetOf(sample), packets.revalidatePacket(packets.PROBE_SESSION, 0));
   },
   async "urgent probe"([sample]) {
-    const stage = new Stage();
-    await stage.run(async () => {
-      const [{ proc, peer }] = stage.others;
-      proc.run(() => peer.server.backend.renewLeases());
-      await stage.sleep(100);
-    });
-    assert.ok(stage.hasSent(sample));
+    assert.ok((await renewing("zkpeer")).hasSent(sample));
+  },
+  async "early report"([sample]) {
+    const stages = [await renewing("3.9"), await renewing("zkpeer")];
+    assert.deepEqual(stages.map((stage) => stage.hasSent(sample)), [true, false]);
   },
   async "age"([sample]) {
     const heard = servingLearner();

@@ -13,7 +13,7 @@ import { kindOf } from "../../server/op_kinds.ts";
 import { REFUSAL } from "../../server/request.ts";
 import { OpCode, PacketType } from "../../txn/opcodes.ts";
 import type { Txn } from "../../txn/txn.ts";
-import { PROBE_SESSION } from "../../wire/packets.ts";
+import { PROBE_SESSION, URGENT_PROBE } from "../../wire/packets.ts";
 import type { ForwardedRequest, LeaderEffect, LearnerView } from "../../zab/leader/events.ts";
 import { ObserverMaster, type ObserverMasterEvent } from "../../zab/serving/observer_master.ts";
 import { listenAtAny } from "../links/listen_any.ts";
@@ -37,6 +37,8 @@ export interface Upstream {
   /** A sync is answered by {@link ObserverPort.synced}, in the order of the requests. */
   request(link: number, request: ForwardedRequest): void;
   revalidate(sessionId: SessionId, timeoutMs: Millis): void;
+  /** Makes this server report its sessions, and those of its observers, as soon as it can. */
+  hastenReport(): void;
   /** Whether the leader knows {@link REFUSAL}. */
   canRefuse(): boolean;
 }
@@ -56,10 +58,10 @@ export class ObserverPort {
   /** The observers that have answered a PING since this server last did. */
   readonly #reporters = new Set<number>();
   /**
-   * The timeouts of the probes that wait for our next report; null while probes pass. An observer
+   * How many probes wait for our next report; null while probes pass. An observer
    * takes an answer as the receipt for its report before the last, so that must have left first.
    */
-  #heldProbes: Millis[] | null = null;
+  #heldProbes: number | null = null;
   /** For each session with forwarded writes that are not committed yet: the cxid of the last. */
   readonly #lastWrites = new Map<SessionId, number>();
   /** Where a session has moved through this server: an observer's link, or null for itself. */
@@ -196,14 +198,23 @@ export class ObserverPort {
 
   /** The sessions of {@link touched} are on their way to the leader. */
   reported(): void {
-    const held = this.#heldProbes ?? [];
+    const held = this.#heldProbes ?? 0;
     this.#heldProbes = null;
     this.#reporters.clear();
-    for (const timeoutMs of held) this.#upstream.revalidate(PROBE_SESSION, timeoutMs);
+    for (let i = 0; i < held; i++) this.#upstream.revalidate(PROBE_SESSION, 0);
+  }
+
+  #probed(link: number, isUrgent: boolean): void {
+    if (isUrgent) {
+      this.#step({ type: "reportWanted", link });
+      this.#upstream.hastenReport();
+    }
+    if (this.#heldProbes === null) this.#upstream.revalidate(PROBE_SESSION, 0);
+    else this.#heldProbes += 1;
   }
 
   #reportCame(link: number): void {
-    if (this.#reporters.has(link) && this.#touched.size > 0) this.#heldProbes ??= [];
+    if (this.#reporters.has(link) && this.#touched.size > 0) this.#heldProbes ??= 0;
     this.#reporters.add(link);
   }
 
@@ -299,9 +310,7 @@ export class ObserverPort {
         const asked = this.#revalidations.get(sessionId);
         if (asked === undefined) this.#revalidations.set(sessionId, [link]);
         else asked.push(link);
-        if (sessionId === PROBE_SESSION && this.#heldProbes !== null) {
-          return void this.#heldProbes.push(timeoutMs);
-        }
+        if (sessionId === PROBE_SESSION) return this.#probed(link, timeoutMs === URGENT_PROBE);
         this.moved(sessionId, link);
         return this.#upstream.revalidate(sessionId, timeoutMs);
       }

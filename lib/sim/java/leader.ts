@@ -44,6 +44,7 @@ import {
   informPacket,
   leaderInfoPacket,
   newLeaderPacket,
+  NO_ZXID,
   revalidatedPacket,
   txnPacket,
 } from "../../wire/packets.ts";
@@ -509,7 +510,7 @@ export class JavaLeader implements JavaRole, Backend {
           const { sessionId, timeout } = readSessionTouch(input);
           tracker?.touch(sessionId, timeout, this.#now());
         }
-        handler.ponged += 1;
+        if (packet.zxid !== NO_ZXID) handler.ponged += 1; // else no PING has asked for it
         return this.#answer((question) => this.#isConfirmed(question));
       case PacketType.REVALIDATE: {
         const { sessionId, timeout } = readRevalidateRequest(new Input(dataOf(packet)));

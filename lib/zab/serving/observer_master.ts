@@ -23,6 +23,8 @@ export type ObserverMasterEvent =
   | { readonly type: "committed"; readonly txn: Txn; readonly designated: Sid | null }
   /** The leader has answered a sync of this observer. */
   | { readonly type: "synced"; readonly link: LinkId }
+  /** This observer wants to report its sessions now, which it may only do in answer to a PING. */
+  | { readonly type: "reportWanted"; readonly link: LinkId }
   | {
     readonly type: "reconfigured";
     readonly committed: LeaderOptions["committed"];
@@ -79,6 +81,11 @@ export class ObserverMaster {
         return this.#state.passOn(event.txn, event.designated);
       case "synced":
         return this.#state.answer(event.link, bare(PacketType.SYNC, 0n));
+      case "reportWanted":
+        return this.learners.ping(
+          this.#last,
+          this.#state.observers.filter(({ link }) => link === event.link),
+        );
       case "reconfigured":
         this.#state.changeover = new Changeover(event.committed, null, event.configText);
         return;
