@@ -4,6 +4,7 @@
 // The mark is never ahead of the files. It rises after a flush, and falls before a leader takes
 // txns back. No write waits for it, and it rises only when the loss of a whole file would not show.
 
+import { assert } from "../base/assert.ts";
 import { isFault, orFault } from "../base/errors.ts";
 import { type Epoch, epochOf, hex, maxOf, type Zxid } from "../base/ids.ts";
 import type { Disk, Trace } from "../ports.ts";
@@ -133,6 +134,7 @@ export class Marker {
 
   /** The server stops, and its logs end at `zxid`. No write may be under way. */
   markLast(zxid: Zxid): void {
+    assert(!this.#isWriting, "the last mark follows all others");
     this.#runningIn = null;
     if (this.#mark?.runningIn) this.#write(this.#markOf(zxid, this.#by));
     else this.raise(zxid, zxid);
@@ -155,6 +157,7 @@ export class Marker {
 
   /** The files are about to end at `zxid`. Waits for the disk; no write may be under way. */
   lowerTo(zxid: Zxid): void {
+    assert(!this.#isWriting, "no write of a higher mark ends after the mark has fallen");
     const mark = readMark(this.#disk, this.#dirs);
     if (mark === null || mark.zxid <= zxid) return;
     this.#mark = { ...mark, zxid, earlier: mark.earlier.filter((one) => one < zxid) };
@@ -182,6 +185,7 @@ export class Marker {
 
   /** After a failure, the former mark stays, and is still true. */
   #write(mark: Mark): void {
+    assert(!this.#isWriting, "the mark has one write at a time");
     this.#mark = mark;
     this.#isWriting = true;
     const path = this.#path;

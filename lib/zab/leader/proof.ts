@@ -4,6 +4,7 @@
 //
 // An answer proves the time at which its PING was sent, however long either was on its way.
 
+import { assert } from "../../base/assert.ts";
 import { Deque } from "../../base/deque.ts";
 import type { Sid } from "../../base/ids.ts";
 import type { Millis } from "../../ports.ts";
@@ -79,6 +80,7 @@ export class QuorumProof {
     const { links, now } = this.#state;
     const followers = [...links.values()].filter(({ isObserver }) => !isObserver);
     const at = this.#owner.quorumTime(followers.map(timeOf));
+    assert(at <= now || at === Infinity, "no follower has answered a PING of the future");
     const isMissed = at < this.#roundAt && (asksOracle || this.#isAlone);
     this.#isAlone = at === Infinity || (isMissed && this.#owner.isFavoured());
     this.#provedAt = this.#isAlone ? now : Math.max(this.#provedAt, at);
@@ -96,6 +98,7 @@ export class QuorumProof {
     for (let probe = this.#probes.first(); probe !== undefined; probe = this.#probes.first()) {
       if (probe.roundAt > provedAt && this.#probes.size <= PROBES_MAX) return;
       this.#probes.shift();
+      assert(provedAt <= now, "no proof lies in the future");
       const ageMs = Math.min(Math.ceil(now - provedAt), Number.MAX_SAFE_INTEGER);
       this.#state.answer(probe.link, revalidatedPacket(PROBE_SESSION, false, ageMs));
     }
