@@ -309,10 +309,11 @@ export class AnswerCheck {
   }
 
   /**
-   * An observer master passes a report on only at its own next PING, and the receipt comes with the
+   * A Java observer master passes a report on only at its own next PING, and the receipt comes with the
    * PING after that (quorum.md 7.16).
    */
   #relayMs(node: Node): Millis {
-    return this.#soundness.wayToLeader(node).length > 1 ? this.#cluster.tickMs : 0;
+    const [master, leader] = this.#soundness.wayToLeader(node);
+    return leader === undefined || master.peer instanceof Peer ? 0 : this.#cluster.tickMs;
   }
 }

@@ -144,6 +144,9 @@ export class BadDays {
   *#reconnectInStall(): Story {
     const { tickMs, syncLimit } = this.#cluster;
     const clients = yield* this.#gather(this.#running, 1 / 2);
+    // These set their watches again, and their pings are behind that request.
+    for (const client of clients) if (this.#dice.oneIn(2)) client.watchWrites();
+    yield* until(() => clients.every(({ session }) => session.pending === 0));
     const release = this.#stallDisks();
     for (const client of clients) {
       client.home = this.#dice.pick(this.#zkpeers);

@@ -129,7 +129,7 @@ export class Node {
   isStopping = false;
   /** An operator has removed its logs, and it has not served since. */
   lacksLogs = false;
-  /** When its latest role began to serve. */
+  /** When its latest role began to serve. A standalone server serves from its start. */
   establishedAt = 0;
   /** Why the last process ended by itself; null when it did not. */
   fault: Fault | null = null;
@@ -230,6 +230,7 @@ export class Node {
     const proc = new Process(world, this.name);
     this.proc = proc;
     this.starts += 1;
+    this.establishedAt = world.now;
     this.storage.begun();
     this.fault = null;
     world.note(this.name, "starts", { proc: this.starts });

@@ -13,11 +13,13 @@ export interface Habit {
   readonly pingsAfter: "sending" | "traffic" | "pinging";
   /** What keeps it from pinging while it has no answer. */
   readonly waitsFor: "a request" | "a ping" | "nothing";
+  /** It gives up this share of its timeout after the last bytes that it got. */
+  readonly patienceShare: number;
   /**
-   * `after silence`: two thirds of its timeout after the last bytes that it got. `after a ping`: when
-   * the next ping is due, and the last has no answer. So each request that it sends puts that off.
+   * It gives up when the next ping is due, and the last has no answer. Each request that it sends
+   * puts that off.
    */
-  readonly givesUp: "after silence" | "after a ping" | "never";
+  readonly insistsOnPings: boolean;
   /** Each wait is shorter by a random time. */
   readonly hasJitter: boolean;
 }
@@ -27,10 +29,17 @@ const JAVA: Habit = {
   pingShare: 1 / 3,
   pingsAfter: "sending",
   waitsFor: "nothing",
-  givesUp: "after silence",
+  patienceShare: 2 / 3,
+  insistsOnPings: false,
   hasJitter: false,
 };
-const KAZOO: Habit = { ...JAVA, waitsFor: "a ping", givesUp: "after a ping", hasJitter: true };
+const KAZOO: Habit = {
+  ...JAVA,
+  waitsFor: "a ping",
+  patienceShare: Infinity,
+  insistsOnPings: true,
+  hasJitter: true,
+};
 
 /** ClientSession itself has this one. */
 export const OUR_HABIT: Habit = { ...JAVA, name: "zkpeer", waitsFor: "a ping" };
@@ -42,20 +51,21 @@ export const HABITS: readonly Habit[] = [
   { ...KAZOO, name: "kazoo 2.8", pingsAfter: "traffic" },
   { ...KAZOO, name: "kazoo 2.11" },
   { ...JAVA, name: "go-zookeeper", pingsAfter: "pinging" },
-  { ...JAVA, name: "node-zookeeper-client", pingsAfter: "traffic", givesUp: "never" },
+  { ...JAVA, name: "node-zookeeper-client", pingsAfter: "traffic", patienceShare: Infinity },
+  { ...OUR_HABIT, name: "the crate zookeeper-client", pingShare: 3 / 20, patienceShare: 2 / 5 },
   {
     ...JAVA,
     name: "the crate zookeeper",
     pingShare: 2 / 3,
     pingsAfter: "traffic",
     waitsFor: "a request",
-    givesUp: "never",
+    patienceShare: Infinity,
   },
 ];
 
 /** These notice a silent server, at least while they send nothing. */
-export const NOTICING_HABITS: readonly Habit[] = HABITS.filter(({ givesUp }) =>
-  givesUp !== "never"
+export const NOTICING_HABITS: readonly Habit[] = HABITS.filter((habit) =>
+  habit.insistsOnPings || habit.patienceShare < Infinity
 );
 
 /** A ping may take a tick to reach the leader, and slow packets come on top. */
@@ -137,8 +147,8 @@ class ForeignSession extends ClientSession {
   }
 
   get #givesUpAt(): Millis {
-    const { givesUp } = this.#habit;
-    if (givesUp === "after silence") return this.heardAt + this.timeoutMs * 2 / 3;
-    return givesUp === "after a ping" && this.#openPings > 0 ? this.#pingAt : Infinity;
+    const { insistsOnPings, patienceShare } = this.#habit;
+    if (insistsOnPings && this.#openPings > 0) return this.#pingAt;
+    return this.heardAt + patienceShare * this.timeoutMs;
   }
 }

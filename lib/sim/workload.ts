@@ -310,8 +310,8 @@ export class SimClient {
 
   #lost(why: LinkLoss, fault: Fault | null): void {
     if (why === "nonsense") this.#handler.violation(`client ${this.number}: ${fault?.message}`);
-    // One slow packet may outlast the wait for a ping, also on Java. answer_check.ts judges those.
-    const wasPatient = this.habit.givesUp !== "after a ping";
+    // Other libraries may give up for one slow packet, also on Java. answer_check.ts judges those.
+    const wasPatient = this.habit.patienceShare === OUR_HABIT.patienceShare;
     const isOwed = why === "silent" && wasPatient && this.expectsAnswers && this.#isServed;
     if (isOwed && !this.#awaitsFirstReceipt && !this.#isAnswerOnItsWay) {
       this.#handler.violation(`client ${this.number}: ${this.#node?.name} has stopped answering`);
