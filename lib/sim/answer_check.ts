@@ -84,6 +84,8 @@ export class AnswerCheck {
   readonly #violation: (what: string) => void;
   /** By the server's end. Null: it is not judged, or no longer. */
   readonly #connections = new WeakMap<SimLink, Connection | null>();
+  /** By the client's name: when it last gave up a handshake that had no answer. */
+  readonly #gaveUpAt = new Map<string, Millis>();
   readonly #members = new Map<Node, Member>();
 
   constructor(cluster: Cluster, sessions: SessionJudge, violation: (what: string) => void) {
@@ -217,6 +219,9 @@ export class AnswerCheck {
   /** The end that closes first decides who has left whom. */
   #closing(end: SimLink): void {
     const serverEnd = end.local.host.startsWith(CLIENT_NETWORK) ? end.other : end;
+    if (end !== serverEnd && serverEnd.writes === 0 && end.isDropped) {
+      this.#gaveUpAt.set(end.proc.name, this.#now);
+    }
     const connection = this.#connections.get(serverEnd);
     if (!connection) return;
     this.#forget(serverEnd, connection);
@@ -272,12 +277,9 @@ export class AnswerCheck {
   }
 
   #judgeClose(connection: Connection, closedAt: Millis): void {
-    const { node, client, id, heardAt, open } = connection;
+    const { node, client, id, heardAt } = connection;
     const timeoutMs = connection.timeoutMs ?? 0;
-    if (this.#sessions.isEndedByForce(id)) return;
-    // After a Java leader, a write closes a connection that was kept (quorum.md 7.17).
-    const wasKept = heardAt[0] < node.establishedAt;
-    if (wasKept && open.some(({ op }) => kindOf(op) === "write")) return;
+    if (this.#sessions.isEndedByForce(id) || this.#mayHaveMoved(connection)) return;
     // An expiry may be committed long after the silence or the trouble that has caused it.
     const hasExpired = this.#sessions.hasExpired(id);
     const since = hasExpired ? closedAt - 2 * timeoutMs : closedAt - PROMPT_MS;
@@ -292,6 +294,15 @@ export class AnswerCheck {
         `${Math.round(closedAt)} ms (session ${hex(id)} of ${timeoutMs} ms, ` +
         `${isHolder ? "with" : "without"} an ephemeral)`,
     );
+  }
+
+  /** Whether the server has had a reason to believe that the session is at another member. */
+  #mayHaveMoved({ node, client, heardAt: [beganAt], open }: Connection): boolean {
+    const { tickMs, syncLimit } = this.#cluster;
+    // After a Java leader, a write closes a connection that was kept (quorum.md 7.17).
+    if (beganAt < node.establishedAt && open.some(({ op }) => kindOf(op) === "write")) return true;
+    // An old handshake that reaches the leader late takes the session back, also on Java.
+    return (this.#gaveUpAt.get(client) ?? -Infinity) > beganAt - (syncLimit + 1) * tickMs;
   }
 
   /** A client without an ephemeral needs only a member that serves, however far it lags. */

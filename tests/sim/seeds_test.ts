@@ -65,7 +65,16 @@ describe("an ensemble under a seed", () => {
 
   for (const [seed, options, what] of STRAINED) {
     it(`keeps every guarantee under strains (seed ${seed}: ${what})`, () => {
-      const result = tryRun({ seed, members: null, minutes: 1, profile: null, ...options });
+      // Other habits would lead these seeds away from what they were chosen for.
+      const strains = { hasHabits: false, badDays: [], ...options.strains };
+      const result = tryRun({
+        seed,
+        members: null,
+        minutes: 1,
+        profile: null,
+        ...options,
+        strains,
+      });
       assert.deepEqual(result.violations, [], result.tail.join("\n"));
     });
   }
