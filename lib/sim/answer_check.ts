@@ -8,7 +8,7 @@
 //   the reply to a write or a sync   the same, but not before the member has applied its zxid
 //   an event                         when the member has applied its zxid
 //
-// A zkpeer may take longer only to protect a lock (quorum.md 7.16), or for the commit of a move (7.17).
+// A zkpeer may take longer only to protect a lock, or for the commit of a move (quorum.md 7.16, 7.17).
 
 import { hex, type SessionId, type Zxid } from "../base/ids.ts";
 import { Input } from "../codec/input.ts";
@@ -320,8 +320,8 @@ export class AnswerCheck {
   }
 
   /**
-   * A Java observer master passes a report on only at its own next PING, and the receipt comes with the
-   * PING after that (quorum.md 7.16).
+   * A Java observer master passes a report on only at its own next PING, and the receipt comes with
+   * the PING after that (quorum.md 7.16).
    */
   #relayMs(node: Node): Millis {
     const [master, leader] = this.#soundness.wayToLeader(node);

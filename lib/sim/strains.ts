@@ -106,7 +106,7 @@ export function drawStrains(dice: SimRandom): Strains {
     mayStandAlone: !dice.oneIn(3),
     isDataLate: dice.oneIn(2),
     hasHabits: !dice.oneIn(4),
-    badDays: [dice.pick(BAD_DAYS), dice.pick(BAD_DAYS)],
+    badDays: [dice.pick(BAD_DAYS)],
   };
 }
 
