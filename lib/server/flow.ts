@@ -5,7 +5,8 @@
 //   for memory       its next reply or request is large, and the sum is full (client_memory.ts),
 //                    or there is no room to receive the rest of that request (incoming.ts)
 //   for its socket   it has not taken its replies: more than UNREAD_MAX, or any if memory is tight
-//   for its move     its write may follow a handshake that its client has given up (quorum.md 7.17)
+//   for its move     a read must see its earlier writes, and a write may follow a handshake that
+//                    its client has given up (quorum.md 7.17)
 //   while throttled  too many requests are pending (throttle.ts), or too many large reads
 //
 // A client that waits for its socket is still read while the sum has room, because it may take no
@@ -139,7 +140,10 @@ export class FlowControl {
     return false;
   }
 
-  /** The connection's next request is a write, and its session's move is not committed yet. */
+  /**
+   * The connection's next request must wait until its session's move is committed. Its client counts
+   * as alive meanwhile, because some libraries do not ping while a request is open.
+   */
   awaitMove(conn: Connection): void {
     if (!conn.isPaused) this.#pause(conn, "move");
   }

@@ -23,7 +23,7 @@ import { forwardRefusal, isUnknownBefore35 } from "./forwarding.ts";
 import type { Handshake } from "./handshake.ts";
 import type { LocalSessions } from "./local_sessions.ts";
 import { kindOf, NO_OP, shortName } from "./op_kinds.ts";
-import { passesBarrier } from "./pending.ts";
+import { hasOnlyBarrier, passesBarrier } from "./pending.ts";
 import { LATER, type Reads } from "./reads.ts";
 import { LOCAL, type Request } from "./request.ts";
 import { SaslExchanges } from "./sasl.ts";
@@ -183,7 +183,7 @@ export class Intake {
   /** Whether the next request is handled now. */
   #takes(conn: Connection, cost: Micros, op = 0): boolean {
     const { flow } = this.#state;
-    if (conn.move.awaitsSync && kindOf(op) === "write") flow.awaitMove(conn);
+    if (conn.move.awaitsSync && kindOf(op) !== null && !passesBarrier(op)) flow.awaitMove(conn);
     const takes = !conn.flow.isThrottled && flow.hasTime(conn, cost);
     if (takes) flow.charge(conn, cost);
     return takes;
@@ -286,7 +286,7 @@ export class Intake {
     if (conn.move.doubtedUntil !== 0 && !state.moves.admits(conn, op)) return;
     const kind = kindOf(op);
     const isStale = conn.flow.throttledSince !== 0 && this.#waitedTooLong(conn, op);
-    const isNext = !conn.isWaiting || passesBarrier(conn, op);
+    const isNext = !conn.isWaiting || (passesBarrier(op) && hasOnlyBarrier(conn));
     if (kind === "read" && isNext && !isStale && this.#read(conn, xid, op, 0)) return;
     if (kind === null) {
       state.outbox.reply(conn, xid, -1n, ErrorCode.UNIMPLEMENTED);

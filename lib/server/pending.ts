@@ -158,12 +158,14 @@ export const BARRIER = -0x7fffffff;
 const NOTHING = new Uint8Array(0);
 
 /**
- * Whether nothing but a barrier is before this request, and its answer tells nothing of the writes
- * that the barrier waits for. A client that reconnects sends its watches, and then pings. A ping
- * passes no other request, because some libraries match every reply with their oldest request.
+ * Whether the answer to this op tells nothing of the writes that a barrier waits for. A client that
+ * reconnects sends its watches, and then pings.
  */
-export const passesBarrier = (conn: Connection, op: number): boolean =>
-  (op === OpCode.ping || op === OpCode.setWatches || op === OpCode.setWatches2) &&
+export const passesBarrier = (op: number): boolean =>
+  op === OpCode.ping || op === OpCode.setWatches || op === OpCode.setWatches2;
+
+/** A ping passes no other request, because some libraries match each reply with their oldest one. */
+export const hasOnlyBarrier = (conn: Connection): boolean =>
   conn.inLine === 1 && conn.waiting?.first()?.op === BARRIER;
 
 const barrier = (conn: Connection, waitsFor: WaitsFor, arrivedMono: number): Waiting => ({

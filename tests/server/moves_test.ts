@@ -124,6 +124,15 @@ describe("while a reconnect waits for the disk", () => {
   }
 });
 
+it("a client whose read waits for its move keeps its session without a ping", () => {
+  const learner = new FakeLearner();
+  const old = learner.leader.connect();
+  learner.deliver();
+  exists(arrive(learner, old.sessionId));
+  const reported = [1, 2].map(() => learner.server.touched().map(([id]) => id));
+  assert.deepEqual(reported, [[old.sessionId], [old.sessionId]]);
+});
+
 it("an expired session causes no sync and no txn", () => {
   const learner = new FakeLearner();
   learner.dial().connect(10_000, { id: 77n });
