@@ -3,7 +3,9 @@
 
 import { silenceOfDial } from "../admin/exchange.ts";
 import { type Silence, TOO_SLOW } from "../admin/silence.ts";
+import type { SessionId } from "../base/ids.ts";
 import { ZkError } from "../client/client.ts";
+import { part } from "../client/parts.ts";
 import { lossText } from "../client/session_link.ts";
 import type { Address, Millis, Network } from "../ports.ts";
 import { ErrorCode } from "../txn/opcodes.ts";
@@ -22,25 +24,36 @@ export interface AnonymousPorts extends Pick<Remote, "plainNetwork" | "newClock"
   readonly tlsNetwork: Network;
 }
 
+/** What tells who has answered. */
+export interface Answerer {
+  readonly session: SessionId;
+  /** As `srvr` says it, such as `follower`; null without an answer to that word. */
+  readonly mode: string | null;
+}
+
 export type Reception =
   /** `address`: ours, as the member sees it; null if it does not tell. */
-  | { readonly state: "admitted"; readonly address: string | null }
-  | { readonly state: "needs-login" }
+  | Answerer & { readonly state: "admitted"; readonly address: string | null }
+  | Answerer & { readonly state: "needs-login" }
   | { readonly state: "needs-certificate" }
   | Silence;
 
-/** Tries one read, with TLS if the port takes nothing else. */
+/**
+ * Tries one read, with TLS if the port takes nothing else. A session that is admitted then makes a
+ * txn that changes nothing, because a local session has no other. `admitted` is called before that.
+ */
 export async function readAnonymously(
   { plainNetwork, tlsNetwork, newClock, random }: AnonymousPorts,
   port: Address,
+  admitted: (session: SessionId) => void,
 ): Promise<Reception> {
   const plain = { network: plainNetwork, plainNetwork, newClock, random };
-  const first = await read(plain, port);
+  const first = await read(plain, port, admitted);
   if (!("why" in first)) return first;
   const cause = await withTlsCause(plain, port, first, ANSWER_MS);
   if (cause.state !== "needs-tls") return cause;
   const secure = { ...plain, network: tlsNetwork };
-  const second = await read(secure, port);
+  const second = await read(secure, port, admitted);
   if (second.state !== "closed") return second;
   // A member without a leader still answers this word.
   const { bytes, trouble } = await exchange(secure, port, "srvr", ANSWER_MS);
@@ -48,7 +61,11 @@ export async function readAnonymously(
   return isCut ? { state: "needs-certificate" } : second;
 }
 
-async function read(remote: Remote, port: Address): Promise<Reception> {
+async function read(
+  remote: Remote,
+  port: Address,
+  admitted: (session: SessionId) => void,
+): Promise<Reception> {
   let silence = TOO_SLOW;
   const network: Network = {
     listen: (...args) => remote.network.listen(...args),
@@ -73,12 +90,13 @@ async function read(remote: Remote, port: Address): Promise<Reception> {
     // An ACL on the root refuses the same clients at every server, because it is part of the tree.
     if (!needsLogin && code !== ErrorCode.OK && code !== ErrorCode.NOAUTH) return silence;
     const srvr = new TextDecoder().decode((await exchange(remote, port, "srvr", ANSWER_MS)).bytes);
-    if (/^Mode: standalone$/m.test(srvr)) {
-      return { state: "foreign", why: "a standalone server answers there" };
-    }
-    if (needsLogin) return { state: "needs-login" };
+    const answerer = { session: zk.sessionId, mode: /^Mode: (.*)$/m.exec(srvr)?.[1] ?? null };
+    if (needsLogin) return { ...answerer, state: "needs-login" };
+    admitted(zk.sessionId);
+    await zk.multi([part.check("/", -1)]).catch(codeOf);
     const ids = LACKS_WHO_AM_I.test(srvr) ? [] : await zk.whoAmI().catch(() => []);
-    return { state: "admitted", address: ids.find(({ scheme }) => scheme === "ip")?.user ?? null };
+    const address = ids.find(({ scheme }) => scheme === "ip")?.user ?? null;
+    return { ...answerer, state: "admitted", address };
   } finally {
     await zk.close();
     clock.wakeAt(null, () => {});

@@ -769,6 +769,27 @@ export const GUARD_MUTANTS = rows<string>(
     "cli/observe_admission",
   ],
   [
+    "an observer believes a voter of another ensemble",
+    "observe/admission.ts",
+    "pause(this.#ports, PROOF_MS)]) === true",
+    "pause(this.#ports, PROOF_MS)]) !== false",
+    "cli/observe_admission",
+  ],
+  [
+    "an observer believes another observer",
+    "observe/admission.ts",
+    "!isVoter(guest, reception)",
+    "false",
+    "cli/observe_admission",
+  ],
+  [
+    "an observer serves before a voter has answered",
+    "peer/guest/guest.ts",
+    " && this.#clearance !== null",
+    "",
+    "cli/observe_admission",
+  ],
+  [
     "a member that has lost logs does not count as empty",
     "store/emptiness.ts",
     "!hasData || isBehind",

@@ -11,6 +11,7 @@ import { hex, type Zxid } from "../../base/ids.ts";
 import type { Config } from "../../config/config.ts";
 import { exitCodeOf, exitWithin } from "../../host/system/process.ts";
 import { onQuitSignal } from "../../host/system/harmless_signals.ts";
+import type { Guest } from "../../peer/guest/guest.ts";
 import { GUEST_SID } from "../../peer/guest/ids.ts";
 import { STATE_TEXT, stateOf } from "../../peer/operators/state_report.ts";
 import { Peer } from "../../peer/peer.ts";
@@ -65,9 +66,14 @@ export class Observation {
   readonly #config: Config;
   readonly #io: CliIo;
   readonly #log: Log;
+  readonly #note: PeerPorts["note"];
   readonly #peer: Peer;
   readonly #view: View;
   readonly #metrics: MetricsKeeper | null;
+  /** Null once the observer may serve clients. */
+  #admission: Admission | null;
+  #isAsking = false;
+  /** It has said so. */
   #isJoined = false;
   /** Prints what to check if no leader is found for a long time. */
   #hint: ReturnType<typeof setTimeout> | null = null;
@@ -94,24 +100,19 @@ export class Observation {
       ? hosted
       : withFamilies(hosted, () => [...metrics.families(), ...this.#view.families?.() ?? []]);
     this.#metrics = metrics;
+    this.#admission = admission;
+    this.#note = ports.note;
     const view = makeView({ config, io, log: this.#log, ports, end: (code) => this.#end(code) });
     this.#view = view;
-    const failed = (fault: Fault): void => {
-      this.#log.note("error", "observe", fault.message);
-      this.#end(exitCodeOf(fault));
-    };
     this.#peer = new Peer(config, ports, {
-      failed,
-      mayJoin: admission === null ? undefined : async (guest, leader, done) => {
-        const answer = await admission.check(guest, leader, ports.note);
-        if (answer instanceof Fault) failed(answer);
-        else done(answer);
-      },
+      failed: (fault) => this.#failed(fault),
+      needsClearance: admission !== null,
       role: (name) => {
         if (name === null) this.#left();
       },
       established: () => this.#joined(),
       committed: (txn) => {
+        this.#admission?.committed(txn);
         metrics?.committed(txn);
         view.committed(txn);
       },
@@ -137,8 +138,7 @@ export class Observation {
       this.#view.started?.(this.#peer);
     } catch (error) {
       if (!isFault(error)) throw error;
-      this.#log.note("error", "observe", error.message);
-      this.#end(exitCodeOf(error));
+      this.#failed(error);
     }
     let code = await over;
     if (CAN_SUSPEND) process.off("SIGTSTP", this.#suspend);
@@ -160,17 +160,41 @@ export class Observation {
     setTimeout(() => process.kill(process.pid, "SIGSTOP"), CLOSING_MS);
   };
 
+  #failed(fault: Fault): void {
+    this.#log.note("error", "observe", fault.message);
+    this.#end(exitCodeOf(fault));
+  }
+
   #joined(): void {
     const { guest, tree } = this.#peer;
     if (guest === null || guest.leaderAddress === null || tree === null) return;
-    const leader = `server ${guest.leader} (${addressText(guest.leaderAddress)})`;
-    this.#isJoined = true;
     this.#stopHint();
-    this.#say(
-      `joined ${leader} as observer ${GUEST_SID}, zxid ${hex(tree.lastZxid)}`,
-    );
+    if (this.#admission === null) this.#sayJoined(guest);
+    else if (!this.#isAsking) void this.#ask(this.#admission, guest);
     this.#metrics?.joined(this.#peer);
     this.#view.joined(this.#peer);
+  }
+
+  async #ask(admission: Admission, guest: Guest): Promise<void> {
+    this.#isAsking = true;
+    const answer = await admission.decide(guest, this.#note);
+    if (this.#peer.isStopped) return;
+    if (answer instanceof Fault) return this.#failed(answer);
+    this.#admission = null;
+    guest.clear(answer);
+    this.#sayJoined(guest);
+  }
+
+  /** Users take this line as the sign that the client port serves. */
+  #sayJoined({ epoch, leader, leaderAddress }: Guest): void {
+    if (epoch === null || leaderAddress === null) return;
+    this.#isJoined = true;
+    const zxid = hex(this.#peer.replica.tree.lastZxid);
+    this.#say(
+      `joined server ${leader} (${
+        addressText(leaderAddress)
+      }) as observer ${GUEST_SID}, zxid ${zxid}`,
+    );
   }
 
   #left(): void {

@@ -16,6 +16,7 @@ import { type Config, configText, type Membership } from "../../config/config.ts
 import type { Address, Clock, Closable, Link, Millis, Network, Random } from "../../ports.ts";
 import type { CloseReason } from "../../server/keeping.ts";
 import { SessionIds } from "../../server/passwords.ts";
+import type { Server } from "../../server/server.ts";
 import type { Epochs } from "../../store/store.ts";
 import type { Tree } from "../../tree/tree.ts";
 import type { EpochFile } from "../../zab/leader/events.ts";
@@ -33,17 +34,14 @@ import { LeaderTick } from "./leader_tick.ts";
 import { LAG_MAX, Pace, Pauses, PROBE_FOR_CLIENTS_MS, PROBE_MS, RETRY_MIN } from "./pace.ts";
 import { type FoundLeader, LeaderSearch } from "./search.ts";
 
-/** The pause after no member has answered {@link GuestHandler.mayJoin}. */
-const ASK_AGAIN_MS: Millis = 2000;
-
 export interface Clearance {
   /** The guest's address as a member sees it; null if that member does not tell. */
   readonly address: string | null;
 }
 
 export interface GuestHandler extends MemberHandler {
-  /** A leader is found. Until `done` gets a clearance, the guest does not join, and asks again. */
-  mayJoin?(guest: Guest, leader: Sid, done: (answer: Clearance | null) => void): void;
+  /** The guest joins, but serves no client before {@link Guest.clear}. */
+  readonly needsClearance?: boolean;
 }
 
 /** What a second, short link to the leader needs. */
@@ -83,7 +81,8 @@ export class Guest implements LearnerContext, Succession {
   #membership: Membership;
   #configText: string;
   #isListChecked = false;
-  #clearance: Clearance | null = null;
+  /** Null while it must not serve clients. */
+  #clearance: Clearance | null;
   /** Our end of the latest link to a leader. */
   #localHost: string | null = null;
   #hasToldOfTick = false;
@@ -114,6 +113,7 @@ export class Guest implements LearnerContext, Succession {
     this.#config = config;
     this.#ports = ports;
     this.#handler = handler;
+    this.#clearance = handler.needsClearance === true ? null : { address: null };
     this.#clock = context.newClock();
     this.#search = new LeaderSearch(config, ports, context.network);
     this.#membership = config.membership;
@@ -243,6 +243,16 @@ export class Guest implements LearnerContext, Succession {
 
   // ---- its clients --------------------------------------------------------------------------------
 
+  /** Lets the guest serve clients from now on. */
+  clear(clearance: Clearance): void {
+    this.#clearance = clearance;
+    this.#serve(this.#stay?.role.server ?? null);
+  }
+
+  #serve(server: Server | null): void {
+    if (server !== null && this.#clearance !== null) this.#context.serve(server);
+  }
+
   get #servesClients(): boolean {
     return this.#config.client !== null || this.#config.secureClient !== null;
   }
@@ -332,15 +342,6 @@ export class Guest implements LearnerContext, Succession {
     const { replica } = this.#context;
     if (leader.membership !== null) this.#learn(leader.membership, leader.answer.config ?? "");
     if (this.#context.isStopped) return;
-    if (this.#clearance === null && this.#handler.mayJoin !== undefined) {
-      return this.#handler.mayJoin(this, leader.sid, (clearance) => {
-        if (this.#context.isStopped) return;
-        this.#clearance = clearance;
-        if (clearance === null) this.#after(ASK_AGAIN_MS, () => this.#look());
-        else if (this.#isReady()) this.#found(leader);
-        else this.#look();
-      });
-    }
     const isPutBack = leader.epoch !== null && leader.epoch < this.#epochs.accepted;
     // A leader without a txn sends no snapshot, not even to a learner that asks for one.
     const mayBeEmpty = replica.needsSnapshot && leader.answer.zxid <= 0n && this.#wasRefused;
@@ -439,6 +440,7 @@ export class Guest implements LearnerContext, Succession {
     const options = this.#optionsFor(leader, address);
     const role = new LearnerRole(this.#context, this, options, {
       link,
+      serve: (server) => this.#serve(server),
       behindAt: () => pace.deadline,
       probeAnswered: () => pace.answered(),
       pinged: (now) => this.#checkTick(leaderTick.pinged(now)),

@@ -9,7 +9,7 @@ import { startChild } from "../../../lib/launch/child.ts";
 import { connect } from "../../../mod.ts";
 import { issue } from "../pki/certificates.ts";
 import { pemStore, pemTrust } from "../pki/key_stores.ts";
-import { freePorts } from "../servers/java.ts";
+import { fourLetter, freePorts } from "../servers/java.ts";
 import { zkpeerCommand } from "../servers/zkpeer.ts";
 import { until } from "../until.ts";
 
@@ -20,8 +20,22 @@ const NO_LOGIN =
   /^2 .*refuses clients without a login.*enforce.auth.enabled.*sessionRequireClient/s;
 const NO_CERTIFICATE = /^2 .*refuses clients without a certificate.*ssl.clientAuth=need/s;
 const WAITS = /^waits .*--ask HOST:PORT/s;
+const FOREIGN = /^waits .*seems to be of another ensemble/s;
+const NO_VOTER = /^waits .*is not a voter of this ensemble/s;
+const LOCAL = "localSessionsEnabled=true";
 const JOINS = /^joins /;
+const asFlags = (lines) => lines.map((line) => `zookeeper.${line}`);
 const set = (lines) => lines.flatMap((line) => ["--set", line]);
+
+export const startObserver = (words, logFile) =>
+  startChild([...zkpeerCommand(), "observe", ...words], { logFile });
+
+/** Resolves to how it went, followed by its log. */
+export async function outcomeOf(observer) {
+  const has = (text) => observer.log().includes(text);
+  await until(() => observer.exit() !== null || has("joined") || has("clients yet"), "it decides");
+  return `${observer.exit()?.code ?? (has("joined") ? "joins" : "waits")} ${observer.log()}`;
+}
 
 /** A quorum of one, whose line has no client address, and observers that have only that line. */
 async function withSite(startMember, story) {
@@ -29,28 +43,24 @@ async function withSite(startMember, story) {
   const [port, own, quorum, election, unused] = await freePorts(5);
   const line = `server.1=${HOST}:${quorum}:${election}`;
   const children = [];
-  const member = (lines, flags = []) => {
+  const member = (lines, flags = [], myid = 1, clientPort = port) => {
     const cfg = [
-      ...[`dataDir=${dir}/member/data`, "tickTime=2000", "initLimit=10", "syncLimit=10", line],
+      ...[`dataDir=${dir}/${myid}/data`, "tickTime=2000", "initLimit=10", "syncLimit=10", line],
       ...["standaloneEnabled=false", "admin.enableServer=false", "forceSync=no", ...lines],
     ].join("\n");
-    const options = { dir: `${dir}/member`, cfg, clientHost: HOST, clientPort: port, myid: 1 };
+    const options = { dir: `${dir}/${myid}`, cfg, clientHost: HOST, clientPort, myid };
     children.push(startMember(options, flags.map((flag) => `-D${flag}`)));
     return children.at(-1);
   };
   let last = null;
-  /** Resolves to how it went, followed by its log. */
   const observe = async (lines, ...args) => {
     await last?.stop();
     const file = join(dir, "observer.cfg");
     writeFileSync(file, [line, ...lines].join("\n"));
     const words = [file, "--client-port", `${own}`, "--data-dir", `${dir}/observer`, ...args];
-    const logFile = join(dir, `${children.length}.log`);
-    const child = last = startChild([...zkpeerCommand(), "observe", ...words], { logFile });
-    children.push(child);
-    const has = (text) => child.log().includes(text);
-    await until(() => child.exit() !== null || has("joined") || has("join yet"), "it decides");
-    return `${child.exit()?.code ?? (has("joined") ? "joins" : "waits")} ${child.log()}`;
+    last = startObserver(words, join(dir, `${children.length}.log`));
+    children.push(last);
+    return await outcomeOf(last);
   };
   try {
     await story({ dir, port, unused, own: `${HOST}:${own}`, member, observe });
@@ -93,13 +103,53 @@ export function testAdmission(startMember, tellsPorts) {
     await open.stop();
     // It starts on its saved data, while the member is down.
     const outcome = observe(file);
-    member(file, DIGEST.map((line) => `zookeeper.${line}`));
+    member(file, asFlags(DIGEST));
     assert.match(await outcome, NO_LOGIN);
     for (const more of [["enforce.auth.enabled=false"], [DIGEST[0], "enforce.auth.schemes=ip"]]) {
       assert.match(await observe(file, ...set(more)), NO_LOGIN);
     }
     assert.match(await observe(file, ...set(DIGEST)), JOINS);
     assert.equal(await mayRead(own), false);
+  });
+
+  story("an observer does not believe a voter of another ensemble", async (site) => {
+    const { port, own, member, observe } = site;
+    await member([`clientPort=${port}`], asFlags(DIGEST)).waitServing();
+    await withSite(startMember, async (other) => {
+      await other.member([`clientPort=${other.port}`]).waitServing();
+      assert.match(await observe([], "--ask", `${HOST}:${other.port}`), FOREIGN);
+      assert.equal(await mayRead(own), false);
+      assert.match(await fourLetter(Number(own.split(":")[1]), "srvr"), /not currently/);
+      assert.match(await observe([], "--ask", `${HOST}:${other.port},${HOST}:${port}`), NO_LOGIN);
+    });
+  });
+
+  story("an observer does not believe another observer", async (site) => {
+    const { port, unused, own, member, observe } = site;
+    const [quorum, election] = await freePorts(2);
+    const listed = `server.2=${HOST}:${quorum}:${election}:observer`;
+    member([`clientPort=${port}`, listed], asFlags(DIGEST));
+    await member([`clientPort=${unused}`, listed, "peerType=observer"], [], 2, unused)
+      .waitServing();
+    assert.equal(await mayRead(`${HOST}:${unused}`), true);
+    assert.match(await observe([], "--ask", `${HOST}:${unused}`), NO_VOTER);
+    assert.equal(await mayRead(own), false);
+    assert.match(await observe([], "--ask", `${HOST}:${unused},${HOST}:${port}`), NO_LOGIN);
+  });
+
+  story("an observer believes a voter whose sessions are local", async (site) => {
+    const { port, own, member, observe } = site;
+    const file = [`clientPort=${port}`];
+    const open = member([...file, LOCAL], ["zookeeper.enableEagerACLCheck=true"]);
+    assert.match(await observe(file), JOINS);
+    await using zk = connect(`${HOST}:${port}`);
+    await zk.setAcl("/", [{ perms: 31, id: { scheme: "digest", id: "ann:hash" } }]);
+    await zk.close();
+    assert.match(await observe(file), JOINS);
+    assert.equal(await mayRead(own), true);
+    await open.stop();
+    member([...file, LOCAL], asFlags(DIGEST));
+    assert.match(await observe(file), NO_LOGIN);
   });
 
   story("an observer ends if the members demand SASL", async ({ dir, port, member, observe }) => {
