@@ -147,9 +147,11 @@ function* ofSnapshot(
   const point = { zxid: reach, time: null };
   const isWanted = target.kind === "latest" || (target.kind === "zxid" && target.zxid === reach);
   if (!isWanted) return { nearest: [point], ranges: [] };
-  const isExact = digest === null
+  const hasItsZnodes = digest === null
     ? reach === file.zxid
     : digest === tree.digest() || charsetOfDigest(tree, digest) !== null;
+  // The digest does not cover access lists.
+  const isExact = hasItsZnodes && !snapshot.lacksAcls;
   if (!isExact) {
     const text = `without its logs, a snapshot may mix the states up to ${hex(reach)}`;
     note("warn", "backup", text, { file: file.path });

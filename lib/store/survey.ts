@@ -105,6 +105,8 @@ export interface LoadedSnapshot extends DataFile {
   readonly hasEnd: boolean;
   /** The digest of the server's tree at that end, if the file has it. */
   readonly digest: bigint | null;
+  /** Java writes the access lists first, so a later write may need one that the file lacks. */
+  readonly lacksAcls: boolean;
 }
 
 export const NO_LOGS = "there is no transaction log; the server may have had newer states";
@@ -141,10 +143,8 @@ export function* loadSnapshot(
   }
   const atEnd = digest !== null && digest.zxid > 0n ? digest.digest : null;
   const hasEnd = lastZxid !== null || atEnd !== null;
-  return {
-    tree,
-    snapshot: { ...file, reach: reachOfTail(file.zxid, tail), hasEnd, digest: atEnd },
-  };
+  const reach = reachOfTail(file.zxid, tail);
+  return { tree, snapshot: { ...file, reach, hasEnd, digest: atEnd, lacksAcls: loader.lacksAcls } };
 }
 
 class Surveyor {

@@ -28,6 +28,11 @@ export class TreeLoader {
     this.#store = new NodeStore(options);
   }
 
+  /** Whether a node refers to an access list that the snapshot does not have. */
+  get lacksAcls(): boolean {
+    return this.#lost > 0;
+  }
+
   session(id: SessionId, timeoutMs: number): void {
     this.#sessions.push([id, timeoutMs]);
   }

@@ -4,7 +4,14 @@ import assert from "node:assert/strict";
 import * as fs from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { it } from "node:test";
+import { it, mock } from "node:test";
+import { offlineTreeOptions } from "../../lib/backup/rebuild.ts";
+import { ADLER32_START } from "../../lib/base/adler32.ts";
+import { Output } from "../../lib/codec/output.ts";
+import { writeSnapshotHead, writeSnapshotTail } from "../../lib/store/snapshot/writer.ts";
+import { AclStore } from "../../lib/tree/acl_store.ts";
+import { Tree } from "../../lib/tree/tree.ts";
+import { OpCode } from "../../lib/txn/opcodes.ts";
 import { connect, part, startEnsemble, startServer } from "../../mod.ts";
 import { http } from "../support/clients/http.ts";
 import { runHere } from "../support/fakes/io.ts";
@@ -47,8 +54,7 @@ async function saveMixedSnapshot(zk, adminPort, file) {
       ]);
     }
     fs.writeFileSync(file, await taken);
-    const { code, err } = await runHere(["restore", file, "--to", "latest", "--check"]);
-    assert.equal(code, 0, err);
+    const { err } = await runHere(["restore", file, "--to", "latest", "--check"]);
     return MIXED.test(err);
   }, "a snapshot that mixes states");
 }
@@ -95,8 +101,8 @@ it("an ensemble goes back to a snapshot that was taken under load, by the way th
     const ran = await runHere(
       words.map((word) => ({ FILE: file, NEW_DIR: restored })[word] ?? word),
     );
-    assert.equal(ran.code, 0, ran.err);
-    assert.match(ran.err, MIXED);
+    assert.equal(ran.code, 4, ran.err);
+    assert.match(ran.err, /\nnot confirmed: .* a state that the ensemble never had/);
     assert.match(ran.out, /\nAn ensemble:\n {2}1\. Stop all members/);
     for (const files of memberDirs) {
       fs.renameSync(files, `${files}.old`);
@@ -119,7 +125,7 @@ it("an ensemble goes back to a snapshot that was taken under load, by the way th
     assert.deepEqual(warnings, []);
   }));
 
-it("a snapshot that mixes states is refused beside its logs, and for --into", () =>
+it("a snapshot that mixes states fails --check, and is refused beside its logs and for --into", () =>
   inDirectory(async (dir) => {
     await using server = await startServer({ settings: ADMIN });
     await using zk = connect(server.connectString);
@@ -127,18 +133,63 @@ it("a snapshot that mixes states is refused beside its logs, and for --into", ()
     await saveMixedSnapshot(zk, server.adminPort, file);
     fs.cpSync(file, beside);
     const into = ["--path", "/app", "--into", server.connectString];
-    for (const args of [[beside, "--check"], [file, ...into]]) {
+    for (
+      const args of [[file, "--check"], [beside, "--data-dir", join(dir, "new")], [file, ...into]]
+    ) {
       const { code, err } = await runHere(["restore", ...args, "--to", "latest"]);
       assert.match(`${code} ${err}`, /^1 .*so it needs its logs/s);
     }
   }));
 
+/** A snapshot as Java writes it if a new session creates /lock while it runs: its digest fits. */
+function saveLateCreate(file, { lacksAcl }) {
+  const acl = [{ perms: 31, id: { scheme: "ip", id: "127.0.0.1" } }];
+  const tree = new Tree(offlineTreeOptions(() => {}));
+  tree.apply({
+    header: { clientId: 7n, cxid: 1, zxid: 1n, time: 1n, type: OpCode.create },
+    body: {
+      kind: "create",
+      record: { path: "/lock", data: null, acl, ephemeral: true, parentCVersion: 1 },
+    },
+    digest: null,
+  }, false);
+  const lists = mock.method(AclStore.prototype, "entries", lacksAcl ? () => [] : undefined);
+  const dump = tree.dump();
+  lists.mock.restore();
+  const out = new Output();
+  writeSnapshotHead(out);
+  assert.ok(dump.fill(out, 1 << 16));
+  writeSnapshotTail(out, ADLER32_START, tree, { digest: true, lastZxid: true });
+  fs.writeFileSync(file, out.view());
+}
+
+it("a snapshot that lacks an access list fails --check, although its digest fits", () =>
+  inDirectory(async (dir) => {
+    const file = join(dir, "zk.backup");
+    for (const lacksAcl of [false, true]) {
+      saveLateCreate(file, { lacksAcl });
+      const { code, err } = await runHere(["restore", file, "--to", "latest", "--check"]);
+      assert.equal(code, lacksAcl ? 1 : 0, err);
+    }
+  }));
+
+it("--keep-sessions keeps no ephemeral whose session the snapshot lacks", () =>
+  inDirectory(async (dir) => {
+    const [file, dataDir] = [join(dir, "zk.backup"), join(dir, "new")];
+    saveLateCreate(file, { lacksAcl: false });
+    await runHere(["restore", file, "--to", "latest", "--data-dir", dataDir, "--keep-sessions"]);
+    const count = async (source) =>
+      /(\d+) znodes/.exec((await runHere(["restore", source, "--to", "latest", "--check"])).out)[1];
+    assert.equal(await count(file) - await count(dataDir), 1);
+  }));
+
+/** Without a digest, nothing shows that the file is one state. */
 const FORMATS = [
-  "snapshot.compression.method=gz",
-  "snapshot.compression.method=snappy",
-  "digest.enabled=false",
+  ["snapshot.compression.method=gz", 0],
+  ["snapshot.compression.method=snappy", 0],
+  ["digest.enabled=false", 4],
 ];
-for (const setting of FORMATS) {
+for (const [setting, restoreCode] of FORMATS) {
   it(`the file may have any name, also with ${setting}`, () =>
     inDirectory(async (dir) => {
       const [file, dataDir] = [join(dir, "zk.backup"), join(dir, "new")];
@@ -149,7 +200,7 @@ for (const setting of FORMATS) {
       const restore = ["restore", file, "--to", "latest", "--data-dir", dataDir];
       for (const args of [["inspect", "snapshot", "--quiet", file], restore]) {
         const { code, out, err } = await runHere(args);
-        assert.equal(code, 0, out + err);
+        assert.equal(code, args === restore ? restoreCode : 0, out + err);
       }
       await using again = await startServer({ dataDir, settings: [setting] });
       await using reader = connect(again.connectString);

@@ -27,6 +27,9 @@ import { acceptLosses, OPEN_LOSS, refusesForLoss } from "./open_loss.ts";
 import { refuseBackup, warnRoot } from "./server_folders.ts";
 import { rangesText, stateOf, stateText } from "./states.ts";
 
+/** The exit code for a data directory that was written, but may not be one state. */
+const MIXED = 4;
+
 export const restore = command({
   name: "restore",
   words: "SOURCE",
@@ -87,10 +90,11 @@ Java servers and zkpeer can start on a --data-dir. The output says how to use it
 --into prints its plan, creates the znodes that are missing, and compares the result with the saved
 subtree. It deletes no znode. If it is interrupted, run the same command again.
 
-Exit codes: 0 done; 1 SOURCE is damaged, or --into did not finish; 2 wrong arguments, missing
-rights, or a state that SOURCE does not have; 3 the new data directory has data or a server;
-4 after --into, znodes differ or cannot be compared, or the logs allow another state and --confirm
-is missing; 5 the ensemble has or may have lost data, and nobody has accepted that; 10 disk.`,
+Exit codes: 0 done; 1 SOURCE is damaged or needs its logs, or --into did not finish; 2 wrong
+arguments, missing rights, or a state that SOURCE does not have; 3 the new data directory has data
+or a server; 4 the new data directory may mix several states, or after --into, znodes differ or
+cannot be compared, or the logs allow another state and --confirm is missing; 5 the ensemble has or
+may have lost data, and nobody has accepted that; 10 disk.`,
   run(options, io, [source]) {
     if (source === undefined) {
       throw new Refusal("name a backup, a data directory, a zoo.cfg or a snapshot");
@@ -138,7 +142,7 @@ is missing; 5 the ensemble has or may have lost data, and nobody has accepted th
       const history = typeof found === "number" ? null : found.history;
       if (refusesForLoss(source, wanted, history, working.io)) return OPEN_LOSS;
       if (typeof found === "number") return found;
-      if (!found.isExact) refuseMixed(wholePath(io.cwd, source), destination !== null);
+      if (!found.isExact) refuseMixed(wholePath(io.cwd, source), out !== null);
       if (maxAgeMs !== null && (found.until ?? -Infinity) < began - maxAgeMs) {
         working.io.stderr.write(staleText(found));
         return 2;
@@ -153,18 +157,26 @@ is missing; 5 the ensemble has or may have lost data, and nobody has accepted th
 
 /**
  * The AdminServer's `snapshot` gives such a file whenever clients write, and it comes without logs.
- * So that file can become a data directory, with the warning of backup/state.ts.
+ * It may be the only backup, so it can become a data directory, but not with exit code 0.
  */
-function refuseMixed(file: string, goesIntoEnsemble: boolean): void {
+function refuseMixed(file: string, writesFolder: boolean): void {
   const hasLogs = basename(dirname(file)) === "version-2";
-  if (!hasLogs && !goesIntoEnsemble) return;
+  if (!hasLogs && writesFolder) return;
   throw new Fault("CORRUPT", "this snapshot may mix several states, so it needs its logs", {
     where: file,
     hint: hasLogs
       ? "name its data directory, which has the logs; if they are lost, restore a copy of the file"
-      : "name its data directory, or make one of it with --data-dir and name that",
+      : "name the data directory of its server, or take a snapshot while nobody writes; if " +
+        "neither is possible, --data-dir writes what the file has",
   });
 }
+
+const MIXED_TEXT = `
+not confirmed: this data directory may be a state that the ensemble never had. If clients wrote
+during the snapshot, it has only parts of their writes, also of one multi: a znode that they moved
+may be missing in both places. Prefer a backup, or the data directory of a member. If you have
+neither, follow the steps above, and check the data before applications use it.
+`;
 
 const staleText = ({ until }: State): string =>
   `check failed: ${
@@ -206,10 +218,14 @@ async function writeFolder(
   const state = stateText(found);
   forgetMembership(found.tree);
   const ended = keepsSessions ? "" : endedText(found.tree.sessions.size, endSessions(found.tree));
+  // Java's snapshot lacks the sessions that began after it, but may have their ephemerals.
+  if (found.history === null) found.tree.killOrphanEphemerals();
   disk.makeDir(dataDir, true);
   const { path } = await written(disk, dirs.snapshots, found.tree, newest);
   stdout.write(`restored: ${state}${ended}written: ${path}\n${nextSteps(dataDir)}`);
-  return 0;
+  if (found.isExact) return 0;
+  io.stderr.write(MIXED_TEXT);
+  return MIXED;
 }
 
 const endedText = (sessions: number, ephemerals: number): string =>
