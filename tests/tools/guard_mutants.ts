@@ -790,6 +790,13 @@ export const GUARD_MUTANTS = rows<string>(
     "cli/observe_admission",
   ],
   [
+    "a restore ends with 0 for a snapshot that mixes states",
+    "cli/data/restore.ts",
+    "if (found.isExact) return 0;",
+    "return 0;",
+    "cli/restore_snapshot",
+  ],
+  [
     "a member that has lost logs does not count as empty",
     "store/emptiness.ts",
     "!hasData || isBehind",
