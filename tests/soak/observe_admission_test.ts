@@ -3,7 +3,12 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { before, describe, it } from "node:test";
-import { outcomeOf, startObserver, testAdmission } from "../support/clients/observer_admission.ts";
+import {
+  outcomeOf,
+  startObserver,
+  testAdmission,
+  testWitnesses,
+} from "../support/clients/observer_admission.ts";
 import { freePorts, javaUnavailable, prepare, startServer } from "../support/servers/java.ts";
 import { MixedEnsemble, OURS } from "../support/servers/mixed_ensemble.ts";
 import { using } from "../support/servers/secured.ts";
@@ -11,7 +16,9 @@ import { using } from "../support/servers/secured.ts";
 describe("beside a member of Java 3.9.5", { skip: javaUnavailable("3.9.5") ?? false }, () => {
   let dist;
   before(async () => void (dist = await prepare("3.9.5")));
-  testAdmission((options, jvmArgs) => startServer(dist, { ...options, jvmArgs }), false);
+  const start = (options, jvmArgs) => startServer(dist, { ...options, jvmArgs });
+  testAdmission(start, false);
+  testWitnesses(start);
 });
 
 for (const kind of ["3.4.14", "3.5.10", "3.6.4", "3.10.0", OURS]) {

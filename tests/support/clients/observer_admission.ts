@@ -112,46 +112,6 @@ export function testAdmission(startMember, tellsPorts) {
     assert.equal(await mayRead(own), false);
   });
 
-  story("an observer does not believe a voter of another ensemble", async (site) => {
-    const { port, own, member, observe } = site;
-    await member([`clientPort=${port}`], asFlags(DIGEST)).waitServing();
-    await withSite(startMember, async (other) => {
-      await other.member([`clientPort=${other.port}`]).waitServing();
-      assert.match(await observe([], "--ask", `${HOST}:${other.port}`), FOREIGN);
-      assert.equal(await mayRead(own), false);
-      assert.match(await fourLetter(Number(own.split(":")[1]), "srvr"), /not currently/);
-      assert.match(await observe([], "--ask", `${HOST}:${other.port},${HOST}:${port}`), NO_LOGIN);
-    });
-  });
-
-  story("an observer does not believe another observer", async (site) => {
-    const { port, unused, own, member, observe } = site;
-    const [quorum, election] = await freePorts(2);
-    const listed = `server.2=${HOST}:${quorum}:${election}:observer`;
-    member([`clientPort=${port}`, listed], asFlags(DIGEST));
-    await member([`clientPort=${unused}`, listed, "peerType=observer"], [], 2, unused)
-      .waitServing();
-    assert.equal(await mayRead(`${HOST}:${unused}`), true);
-    assert.match(await observe([], "--ask", `${HOST}:${unused}`), NO_VOTER);
-    assert.equal(await mayRead(own), false);
-    assert.match(await observe([], "--ask", `${HOST}:${unused},${HOST}:${port}`), NO_LOGIN);
-  });
-
-  story("an observer believes a voter whose sessions are local", async (site) => {
-    const { port, own, member, observe } = site;
-    const file = [`clientPort=${port}`];
-    const open = member([...file, LOCAL], ["zookeeper.enableEagerACLCheck=true"]);
-    assert.match(await observe(file), JOINS);
-    await using zk = connect(`${HOST}:${port}`);
-    await zk.setAcl("/", [{ perms: 31, id: { scheme: "digest", id: "ann:hash" } }]);
-    await zk.close();
-    assert.match(await observe(file), JOINS);
-    assert.equal(await mayRead(own), true);
-    await open.stop();
-    member([...file, LOCAL], asFlags(DIGEST));
-    assert.match(await observe(file), NO_LOGIN);
-  });
-
   story("an observer ends if the members demand SASL", async ({ dir, port, member, observe }) => {
     const jaas = join(dir, "jaas.conf");
     writeFileSync(jaas, `Server { ${AUTH}.DigestLoginModule required user_ann="a"; };`);
@@ -196,5 +156,50 @@ export function testAdmission(startMember, tellsPorts) {
     assert.match(await observe(wrong), tellsPorts ? JOINS : WAITS);
     assert.match(await observe(wrong, "--ask", `${HOST}:${port}`), JOINS);
     assert.equal(await mayRead(own), true);
+  });
+}
+
+/** Whose answer counts. `startMember` is as in {@link testAdmission}. */
+export function testWitnesses(startMember) {
+  const story = (title, run) => it(title, () => withSite(startMember, run));
+
+  story("an observer does not believe a voter of another ensemble", async (site) => {
+    const { port, own, member, observe } = site;
+    await member([`clientPort=${port}`], asFlags(DIGEST)).waitServing();
+    await withSite(startMember, async (other) => {
+      await other.member([`clientPort=${other.port}`]).waitServing();
+      assert.match(await observe([], "--ask", `${HOST}:${other.port}`), FOREIGN);
+      assert.equal(await mayRead(own), false);
+      assert.match(await fourLetter(Number(own.split(":")[1]), "srvr"), /not currently/);
+      assert.match(await observe([], "--ask", `${HOST}:${other.port},${HOST}:${port}`), NO_LOGIN);
+    });
+  });
+
+  story("an observer does not believe another observer", async (site) => {
+    const { port, unused, own, member, observe } = site;
+    const [quorum, election] = await freePorts(2);
+    const listed = `server.2=${HOST}:${quorum}:${election}:observer`;
+    member([`clientPort=${port}`, listed], asFlags(DIGEST));
+    await member([`clientPort=${unused}`, listed, "peerType=observer"], [], 2, unused)
+      .waitServing();
+    assert.equal(await mayRead(`${HOST}:${unused}`), true);
+    assert.match(await observe([], "--ask", `${HOST}:${unused}`), NO_VOTER);
+    assert.equal(await mayRead(own), false);
+    assert.match(await observe([], "--ask", `${HOST}:${unused},${HOST}:${port}`), NO_LOGIN);
+  });
+
+  story("an observer believes a voter whose sessions are local", async (site) => {
+    const { port, own, member, observe } = site;
+    const file = [`clientPort=${port}`];
+    const open = member([...file, LOCAL], ["zookeeper.enableEagerACLCheck=true"]);
+    assert.match(await observe(file), JOINS);
+    await using zk = connect(`${HOST}:${port}`);
+    await zk.setAcl("/", [{ perms: 31, id: { scheme: "digest", id: "ann:hash" } }]);
+    await zk.close();
+    assert.match(await observe(file), JOINS);
+    assert.equal(await mayRead(own), true);
+    await open.stop();
+    member([...file, LOCAL], asFlags(DIGEST));
+    assert.match(await observe(file), NO_LOGIN);
   });
 }
