@@ -63,6 +63,8 @@ interface Connection {
   answeredAt: Millis;
   /** The session has moved here, and no reply has shown a state since. */
   isBehindMove: boolean;
+  /** When a read was answered that had waited for the move. On Java, it would not have waited. */
+  passedMoveAt: Millis;
   isHolder: boolean;
   /** When its last ephemeral went. */
   releasedAt: Millis;
@@ -168,6 +170,7 @@ export class AnswerCheck {
       timeoutMs: null,
       answeredAt: -Infinity,
       isBehindMove: false,
+      passedMoveAt: -Infinity,
       isHolder: false,
       releasedAt: -Infinity,
     };
@@ -200,7 +203,9 @@ export class AnswerCheck {
       const [request] = open.splice(open.findIndex((each) => each.xid === xid), 1);
       this.#judge(connection, this.#debtOf(connection, request, zxid));
       connection.answeredAt = this.#now;
-      if (showsState(request.xid)) connection.isBehindMove = false;
+      if (!connection.isBehindMove || !showsState(request.xid)) continue;
+      connection.isBehindMove = false;
+      if (kindOf(request.op) === "read") connection.passedMoveAt = this.#now;
     }
   }
 
@@ -277,17 +282,14 @@ export class AnswerCheck {
   }
 
   #judgeClose(connection: Connection, closedAt: Millis): void {
-    const { node, client, id, heardAt } = connection;
+    const { node, client, id } = connection;
     const timeoutMs = connection.timeoutMs ?? 0;
     if (this.#sessions.isEndedByForce(id) || this.#mayHaveMoved(connection)) return;
     // An expiry may be committed long after the silence or the trouble that has caused it.
     const hasExpired = this.#sessions.hasExpired(id);
     const since = hasExpired ? closedAt - 2 * timeoutMs : closedAt - PROMPT_MS;
     const isHolder = connection.isHolder || connection.releasedAt >= since;
-    const times = [...heardAt.filter((at) => at <= closedAt), closedAt];
-    const wasDoomed = times.some((at, i) =>
-      at >= since && at - times[i - 1] > DOOMED_SHARE * timeoutMs
-    );
+    const wasDoomed = wasSilent(connection, since, closedAt);
     if (wasDoomed || !this.#isBoundSince(node, since, isHolder || hasExpired)) return;
     this.#violation(
       `a client is disconnected, and would not be on Java: ${node.name} has closed ${client} at ` +
@@ -327,4 +329,14 @@ export class AnswerCheck {
     const [master, leader] = this.#soundness.wayToLeader(node);
     return leader === undefined || master.peer instanceof Peer ? 0 : this.#cluster.tickMs;
   }
+}
+
+/** Whether a silence that may cost the session has ended in that time, or has lasted until its end. */
+function wasSilent(connection: Connection, since: Millis, until: Millis): boolean {
+  const { heardAt, passedMoveAt, timeoutMs } = connection;
+  return [...heardAt.slice(1), until].some((end, i) => {
+    // A client is not to blame for the time in which the server has kept its read.
+    const start = passedMoveAt <= end ? Math.max(heardAt[i], passedMoveAt) : heardAt[i];
+    return end >= since && end - start > DOOMED_SHARE * (timeoutMs ?? 0);
+  });
 }

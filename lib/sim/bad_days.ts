@@ -142,7 +142,7 @@ export class BadDays {
 
   /** A stall beyond syncLimit would end the roles, also on Java. */
   *#reconnectInStall(): Story {
-    const { tickMs, syncLimit } = this.#cluster;
+    const { world, tickMs, syncLimit } = this.#cluster;
     const clients = yield* this.#gather(this.#running, 1 / 2);
     // These set their watches again, and their pings are behind that request.
     for (const client of clients) if (this.#dice.oneIn(2)) client.watchWrites();
@@ -153,9 +153,13 @@ export class BadDays {
       client.move();
     }
     this.#count("a reconnect while all disks stall");
-    yield Math.min(this.#timeoutMs, (syncLimit - 1 / 2) * tickMs);
+    const end = world.now + Math.min(5 / 4 * this.#timeoutMs, (syncLimit - 1 / 2) * tickMs);
+    yield* until(() => clients.every(({ isConnected }) => isConnected), end - world.now);
+    // A read waits for the move, and some libraries do not ping meanwhile.
+    for (const client of clients) if (this.#dice.oneIn(3)) readOnce(client);
+    yield Math.max(0, end - world.now);
     release();
-    yield tickMs;
+    yield this.#timeoutMs;
   }
 
   // ---- days on which a lock must not get a second holder ------------------------------------------
