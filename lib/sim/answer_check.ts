@@ -86,7 +86,7 @@ export class AnswerCheck {
   readonly #violation: (what: string) => void;
   /** By the server's end. Null: it is not judged, or no longer. */
   readonly #connections = new WeakMap<SimLink, Connection | null>();
-  /** By the client's name: when it last gave up a handshake that had no answer. */
+  /** By the client's name: when it last gave up a handshake, or a server read such a one. */
   readonly #gaveUpAt = new Map<string, Millis>();
   readonly #members = new Map<Node, Member>();
 
@@ -158,6 +158,7 @@ export class AnswerCheck {
 
   #opened({ proc, other }: SimLink): Connection | null {
     const node = this.#cluster.nodes.find((node) => node.proc === proc);
+    if (other.isDropped) this.#gaveUpAt.set(other.proc.name, this.#now);
     if (!(node?.peer instanceof Peer) || other.isDropped) return null;
     const connection = {
       node,
