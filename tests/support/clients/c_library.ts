@@ -6,7 +6,7 @@ import { install, type Installed, scripts } from "./install.ts";
 
 const PACKAGES = ["libzookeeper-mt2", "libzookeeper-mt-dev", "zookeeper-bin"];
 const WARNINGS = ["-std=gnu11", "-Wall", "-Wextra", "-Werror", "-DTHREADED"];
-const PROGRAMS = ["client", "members"];
+const PROGRAMS = ["client", "members", "driver"];
 
 /** The programs are in the folder itself, and need the library of {@link libraryOf}. */
 export const installC = (): Promise<Installed> =>

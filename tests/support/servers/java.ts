@@ -97,6 +97,8 @@ export interface ServerOptions {
   readonly jvmArgs?: readonly string[];
   /** Leaves out the defaults, which trade speed for a quick start. */
   readonly isMeasured?: boolean;
+  /** Added to the environment of this process. */
+  readonly env?: Readonly<Record<string, string>>;
   /** The file for the server's output; `server.log` in `dir` by default. */
   readonly logTo?: string;
 }
@@ -140,7 +142,7 @@ export function startServer(dist: JavaDist, options: ServerOptions): JavaServer 
     dist.classpath,
     "org.apache.zookeeper.server.quorum.QuorumPeerMain",
     cfgFile,
-  ], { logFile });
+  ], { logFile, env: options.env });
   const { version } = dist;
   return { version, ...asServer(child, { name: `java ${version}`, dir, clientHost, clientPort }) };
 }

@@ -55,12 +55,16 @@ export interface MixedOptions {
   readonly jvmArgs?: readonly string[];
   /** Variables of our servers. */
   readonly env?: Readonly<Record<string, string>>;
+  /** Variables of Java's servers. */
+  readonly javaEnv?: Readonly<Record<string, string>>;
   /** Sids of observers. */
   readonly observers?: readonly number[];
   /** Each member has an address of its own, so that several can use one port number. */
   readonly ownHosts?: boolean;
   /** Connections between members go through proxies. */
   readonly doors?: boolean;
+  /** In place of `doors`: a proxy of the test's own, or null. Asked at each start of `viewer`. */
+  readonly view?: (viewer: number, target: number) => PeerAddress | null;
   /** With proxies: receives the bytes of each election connection from `from` to `to`. */
   readonly electionTap?: (from: number, to: number) => Tap;
   /** The same for each connection to a quorum port. */
@@ -145,7 +149,8 @@ export class MixedEnsemble {
       dir,
       start: false,
       settings,
-      view: (viewer, target, own) => seen.made?.viewed(viewer, target) ?? own,
+      view: (viewer, target, own) =>
+        options.view?.(viewer, target) ?? seen.made?.viewed(viewer, target) ?? own,
     });
     const made = new MixedEnsemble(dir, layout, kinds, options, settings);
     if (options.doors === true) await made.#hangDoors();
@@ -239,7 +244,7 @@ export class MixedEnsemble {
       const { dir, host, clientPort, kind } = seat;
       const logTo = join(dir, `${kind}.log`);
       if (!seat.logs.some((log) => log.file === logTo)) seat.logs.push({ kind, file: logTo });
-      const { jvmArgs, env, launch, isMeasured, keepsCfg = false } = this.#options;
+      const { jvmArgs, env, javaEnv, launch, isMeasured, keepsCfg = false } = this.#options;
       const cfgFile = join(dir, "zoo.cfg");
       const cfg = keepsCfg && existsSync(cfgFile)
         ? readFileSync(cfgFile, "utf8")
@@ -247,7 +252,7 @@ export class MixedEnsemble {
       const common = { dir, cfg, clientHost: host, clientPort, myid: sid, logTo };
       seat.server = kind === OURS
         ? startZkpeer({ ...launch, ...common, env })
-        : startServer(await prepare(kind), { ...common, jvmArgs, isMeasured });
+        : startServer(await prepare(kind), { ...common, jvmArgs, isMeasured, env: javaEnv });
       seat.isPaused = false;
     }
   }

@@ -1,0 +1,116 @@
+// Decides whether a cell is worse at zkpeer than at Java, and whether that is allowed. A second
+// holder at zkpeer is judged by itself, whatever Java does. quorum.md 7.16 and 7.17 have the reasons
+// of the exceptions.
+
+import type { Day } from "./days.ts";
+import type { Figures, Result } from "./figures.ts";
+import { TICK_MS } from "./stage.ts";
+
+export interface Difference {
+  readonly kind: "second holder" | "session" | "disconnects" | "wait" | "event" | "lock";
+  readonly ours: number;
+  readonly java: number;
+  /** For an event: when its znode has changed, as a share of the timeout. */
+  readonly change?: number;
+}
+
+export interface Verdict extends Difference {
+  /** The name of the exception that allows it, or null for a failure. */
+  readonly exception: string | null;
+}
+
+/** A busy machine may delay one side by this share of the timeout. */
+const MARGIN_SHARE = 1 / 8;
+/** The same for the timer of a library that gives up. */
+const TWO_HOLDERS_MARGIN_SHARE = 1 / 16;
+/** Libraries pause for a random time of up to this before they reconnect. */
+const BACKOFF_MS = 2000;
+/** A request is reported within half a tick, and an expiry is rounded up to a whole one. */
+const EXPIRY_STEP_MS = 1.5 * TICK_MS;
+
+export const hasTwoHolders = (figures: Figures, timeoutMs: number): boolean =>
+  figures.twoHoldersMs > TWO_HOLDERS_MARGIN_SHARE * timeoutMs;
+
+/** Everything in which the cell is worse at zkpeer. */
+export function verdictsOf(day: Day, result: Result): Verdict[] {
+  return differencesOf(day, result).map((difference) => ({
+    ...difference,
+    exception: Object.keys(EXCEPTIONS).find((name) => EXCEPTIONS[name](difference, result, day)) ??
+      null,
+  }));
+}
+
+function differencesOf(day: Day, result: Result): Difference[] {
+  const { ours, java, role, timeoutMs } = result;
+  const found: Difference[] = [];
+  const compare = (kind: Difference["kind"], ours: number, java: number, margin = 0, more = {}) => {
+    if (ours > java + margin) found.push({ kind, ours, java, ...more });
+  };
+  if (hasTwoHolders(ours, timeoutMs)) {
+    found.push({ kind: "second holder", ours: ours.twoHoldersMs, java: java.twoHoldersMs });
+  }
+  const marginMs = marginOf(result);
+  role.changes?.forEach((change, at) =>
+    compare("event", ours.eventDelaysMs[at], java.eventDelaysMs[at], marginMs, { change })
+  );
+  if (day.cutsClients !== undefined) {
+    // Every session ends on such a day, whether or not its library says so.
+    compare("lock", ours.lockFreeAfterMs, java.lockFreeAfterMs, lockMarginOf(result));
+  } else {
+    if (hasLost(java)) return found; // nothing else is worse than that
+    compare("session", Number(hasLost(ours)), 0);
+  }
+  compare("disconnects", ours.disconnects, java.disconnects);
+  compare("wait", ours.longestWaitMs, java.longestWaitMs, marginMs);
+  return found;
+}
+
+const hasLost = (figures: Figures): boolean =>
+  figures.isExpired || figures.lockFreeAfterMs < Infinity;
+
+/** After a disconnect, the time of an answer also depends on a library's pause and on a tick. */
+const marginOf = ({ ours, java, timeoutMs }: Result): number =>
+  MARGIN_SHARE * timeoutMs + (ours.disconnects > 0 && java.disconnects > 0 ? BACKOFF_MS : 0);
+
+const lockMarginOf = ({ timeoutMs }: Result): number => MARGIN_SHARE * timeoutMs + EXPIRY_STEP_MS;
+
+type Exception = (difference: Difference, result: Result, day: Day) => boolean;
+
+const EXCEPTIONS: Readonly<Record<string, Exception>> = {
+  /** No server can tell a library that waits for a close which is lost. Java must be as bad. */
+  "the library does not notice silence"({ kind }, { library, role, java, timeoutMs }, day) {
+    const notices = library.notices === "always" || library.notices === "idle" && !role.isBusy;
+    return kind === "second holder" && !notices && day.cutsClients === "both ways" &&
+      hasTwoHolders(java, timeoutMs);
+  },
+
+  /**
+   * A member without news for a third of the timeout cannot tell that from a cut. It stops answering
+   * a holder, which may cost one disconnect, but not the session.
+   */
+  "prevents a second holder: the member is in doubt"({ kind, ours, java }, result, day) {
+    const { role, timeoutMs } = result;
+    if (role.takes === undefined || (day.doubtMs ?? 0) <= timeoutMs / 3) return false;
+    if (kind === "disconnects") return ours === java + 1;
+    if (kind !== "wait" && kind !== "event") return false;
+    // kazoo and the crate zookeeper lose their watches with their connection.
+    if (ours === Infinity) return result.ours.disconnects > result.java.disconnects;
+    const silenceMs = Math.min(day.doubtMs, timeoutMs) - timeoutMs / 3 + TICK_MS / 2;
+    return ours <= java + silenceMs + marginOf(result) + BACKOFF_MS * result.ours.disconnects;
+  },
+
+  /** An event would make a holder believe for more than a third of its timeout beyond its expiry. */
+  "prevents a second holder: the holder is silent"({ kind, change }, { role }, day) {
+    return kind === "event" && role.takes !== undefined && day.cutsClients !== undefined &&
+      change > 2 / 3;
+  },
+
+  "the move is not committed yet"({ kind, ours }, result, { moveWaitsMs }) {
+    return kind === "wait" && moveWaitsMs !== undefined && ours <= moveWaitsMs + marginOf(result);
+  },
+
+  "a dead holder was sent an event"({ kind, ours, java }, result) {
+    return kind === "lock" && result.ours.eventDelaysMs.some((ms) => ms < Infinity) &&
+      ours <= java + result.timeoutMs / 3 + lockMarginOf(result);
+  },
+};
