@@ -46,7 +46,7 @@ const WORKING = [...READING, ...bothWays(WRITER)];
 const CUT_OFF = [HOLDER, NEW_HOLDER, BUSY_HOLDER, READER];
 const VOTERS: Place[] = ["leader", "follower"];
 /** The shortest that a server allows, and two on either side of the usual syncLimit. */
-const CUT_TIMEOUTS_MS = [2 * TICK_MS, 3 * TICK_MS, 10 * TICK_MS];
+const CUT_TIMEOUTS_MS = [2 * TICK_MS, 3 * TICK_MS, 12 * TICK_MS];
 const LAG_MS = 13_000;
 
 export const SLOW_FLUSH: Day = {
@@ -131,7 +131,7 @@ const memberCut = (place: Place): Day => ({
   roles: [...CUT_OFF, TAKER, ...bothWays(WATCHER)],
   places: [place],
   timeoutsMs: CUT_TIMEOUTS_MS,
-  lastsMs: 32_000,
+  lastsMs: 34_000,
   syncLimit: USUAL_SYNC_LIMIT,
   doubtMs: Infinity,
   // A taker's create still gets out, and its commit arrives when nothing gets out any more.

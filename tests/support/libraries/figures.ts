@@ -1,6 +1,7 @@
 // What the test of the libraries measures: its cells, and the figures of each. program.ts fills
 // them in, judge.ts compares them, and table.ts prints them.
 
+import type { State } from "./driver.ts";
 import type { Library } from "./libraries.ts";
 import type { Role } from "./roles.ts";
 
@@ -16,9 +17,9 @@ export interface Cell {
 
 /** Times count from the start of the day. What has never happened takes an infinite time. */
 export interface Figures {
+  /** What the library has said on the day. */
+  readonly states: readonly { readonly state: State; readonly afterMs: number }[];
   readonly disconnects: number;
-  /** Until the first disconnect. */
-  readonly toldAfterMs: number;
   /** The library has said so. */
   readonly isExpired: boolean;
   /** A request that is still open counts until the end of the day. */

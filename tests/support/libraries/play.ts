@@ -9,7 +9,8 @@ import { Driver } from "./driver.ts";
 import type { Cell, Result } from "./figures.ts";
 import { JAVA, type Library } from "./libraries.ts";
 import { Program } from "./program.ts";
-import { Stage } from "./stage.ts";
+import { changesMsOf } from "./roles.ts";
+import { Stage, TICK_MS } from "./stage.ts";
 
 const STEP_LIMIT_MS = 90_000;
 
@@ -49,6 +50,10 @@ async function measure(day: Day, stages: Stage[], drivers: Driver[]): Promise<Re
   const pairs: Pair[] = [];
   const over = new AbortController();
   try {
+    const changesMs = day.timeoutsMs.flatMap((ms) =>
+      day.roles.flatMap((role) => changesMsOf(role, ms))
+    );
+    await Promise.all(stages.map((stage) => stage.planChanges(changesMs)));
     // Long sessions come first. They bear the time that a JVM needs to load its classes.
     for (const timeoutMs of day.timeoutsMs.toSorted((a, b) => b - a)) {
       const more = drivers.flatMap((driver) =>
@@ -62,6 +67,9 @@ async function measure(day: Day, stages: Stage[], drivers: Driver[]): Promise<Re
       pairs.push(...more);
       await allDo(more, "prepare");
     }
+    // The leader must know of a recent request, or a cut would end a session at a random time.
+    await allDo(pairs, "read");
+    await wait(TICK_MS / 2);
     await allDo(pairs, "lineUp");
     const start = performance.now();
     const troubles = stages.map((stage) => day.trouble(stage));
@@ -80,7 +88,7 @@ async function measure(day: Day, stages: Stage[], drivers: Driver[]): Promise<Re
 }
 
 /** A step before the day, which must succeed for every program. */
-async function allDo(pairs: readonly Pair[], step: "prepare" | "lineUp"): Promise<void> {
+async function allDo(pairs: readonly Pair[], step: "prepare" | "read" | "lineUp"): Promise<void> {
   const open = new Map(
     pairs.flatMap(({ cell: { library, role, place }, programs }) =>
       programs.map((

@@ -3,7 +3,7 @@
 
 import { setTimeout as wait } from "node:timers/promises";
 import type { Ask, Driver, State, Verb } from "./driver.ts";
-import type { Role } from "./roles.ts";
+import { changesMsOf, type Role } from "./roles.ts";
 import { changePath, DATA, type Stage } from "./stage.ts";
 import type { Cell, Figures } from "./figures.ts";
 
@@ -14,6 +14,7 @@ const RETRY_MS = 100;
 export class Program {
   readonly #role: Role;
   readonly #timeoutMs: number;
+  readonly #changesMs: readonly number[];
   readonly #stage: Stage;
   readonly #lock: string;
   readonly #ask: Ask;
@@ -27,6 +28,7 @@ export class Program {
   constructor({ role, place, timeoutMs }: Cell, driver: Driver, stage: Stage) {
     this.#role = role;
     this.#timeoutMs = timeoutMs;
+    this.#changesMs = changesMsOf(role, timeoutMs);
     this.#stage = stage;
     this.#lock = stage.rival.newLock();
     let connected: () => void;
@@ -46,25 +48,22 @@ export class Program {
     });
   }
 
-  get #changesMs(): number[] {
-    return (this.#role.changes ?? []).map((share) => Math.round(share * this.#timeoutMs));
-  }
-
   /** Resolves to whether it has its session, its watches and its early lock. */
   async prepare(): Promise<boolean> {
     await this.#connected;
     const results = [];
-    for (const ms of this.#changesMs) {
-      await this.#stage.planChange(ms);
-      results.push(await this.#ask("watch", changePath(ms)));
-    }
+    for (const ms of this.#changesMs) results.push(await this.#ask("watch", changePath(ms)));
     if (this.#role.takes === "early") results.push(await this.#take());
     return !results.includes(false);
   }
 
+  read(): Promise<boolean> {
+    return this.#ask("read", DATA);
+  }
+
   /** Its last request before the day. Resolves to whether all has gone well so far. */
   async lineUp(): Promise<boolean> {
-    const isOk = await (this.#role.takes === "last" ? this.#take() : this.#ask("read", DATA));
+    const isOk = await (this.#role.takes === "last" ? this.#take() : this.read());
     return isOk && this.#states.length === 1;
   }
 
@@ -88,8 +87,8 @@ export class Program {
     const takenAt = this.#stage.rival.takenAt(this.#lock);
     const waits = this.#requests.map(({ askedAt, answeredAt }) => (answeredAt ?? end) - askedAt);
     return {
+      states: this.#states.slice(1).map(({ state, at }) => ({ state, afterMs: at - start })),
       disconnects: losses.length,
-      toldAfterMs: (losses[0]?.at ?? Infinity) - start,
       isExpired: this.#states.at(-1)?.state === "expired",
       longestWaitMs: Math.max(0, ...waits),
       eventDelaysMs: this.#changesMs.map((ms) =>

@@ -39,3 +39,6 @@ export function listener(...changes: number[]): Role {
 
 /** Each role without an ephemeral and with one. */
 export const bothWays = (...roles: Role[]): Role[] => [...roles, ...roles.map(holding)];
+
+export const changesMsOf = ({ changes = [] }: Role, timeoutMs: number): number[] =>
+  changes.map((share) => Math.round(share * timeoutMs));

@@ -39,7 +39,7 @@ export class Stage {
   #sids: Record<Place | "sound", number>;
   readonly #links: MemberLink[] = [];
   readonly #clientLines = new Map<Place, DelayLine>();
-  readonly #changes = new Map<number, Promise<unknown>>();
+  #changesMs: number[] = [];
   #hasBegun = false;
 
   /** The folder with the servers' logs. */
@@ -101,16 +101,16 @@ export class Stage {
     return `${this.#mixed.seat(this.#sids[place]).host}:${this.#clientLines.get(place).port}`;
   }
 
-  /** Resolves when every member has the znode that will change at this time of the day. */
-  planChange(ms: number): Promise<unknown> {
-    if (!this.#changes.has(ms)) this.#changes.set(ms, this.#mixed.align(changePath(ms)));
-    return this.#changes.get(ms);
+  /** Creates the znodes that will change at these times of the day. Later sessions see them. */
+  async planChanges(timesMs: readonly number[]): Promise<void> {
+    this.#changesMs = [...new Set(timesMs)];
+    await Promise.all(this.#changesMs.map((ms) => this.#mixed.makes(this.#zk, changePath(ms))));
   }
 
   /** Begins the day. Rejects if the rival or a planned change fails before `signal` ends it. */
   async begin(signal: AbortSignal): Promise<void> {
     this.#hasBegun = true;
-    const changes = [...this.#changes.keys()].map(async (ms) => {
+    const changes = this.#changesMs.map(async (ms) => {
       await wait(ms, null, { signal });
       await unbroken(() => this.#zk.set(changePath(ms), "", { signal }));
     });

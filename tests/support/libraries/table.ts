@@ -14,7 +14,9 @@ type Session = Figures & Pick<Result, "timeoutMs">;
 const COLUMNS: Readonly<Record<string, (sessions: Session[]) => string | number>> = {
   "disconnects": (all) => sum(all.map(({ disconnects }) => disconnects)),
   "first, % of timeout": (all) => {
-    const share = Math.min(...all.map(({ toldAfterMs, timeoutMs }) => toldAfterMs / timeoutMs));
+    const share = Math.min(
+      ...all.map((one) => (one.states[0]?.afterMs ?? Infinity) / one.timeoutMs),
+    );
     return share === Infinity ? "-" : Math.round(100 * share);
   },
   "expired": (all) => all.filter(({ isExpired }) => isExpired).length,
@@ -51,4 +53,11 @@ export function lineOf({ library, role, place, timeoutMs }: Result, verdict: Ver
   return `${library.name}, ${role.name} of ${
     timeoutMs / 1000
   } s at the ${place}: ${what} ${figures}`;
+}
+
+/** What the library has said at each side, for the search for a cause. */
+export function statesOf({ ours, java }: Result): string {
+  const said = ({ states }: Figures) =>
+    states.map(({ state, afterMs }) => `${state} ${seconds(afterMs)}`).join(", ") || "nothing";
+  return `${said(ours)} / ${said(java)}`;
 }

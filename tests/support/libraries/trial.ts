@@ -8,7 +8,7 @@ import type { Result } from "./figures.ts";
 import { verdictsOf } from "./judge.ts";
 import { installLibraries } from "./libraries.ts";
 import { play } from "./play.ts";
-import { lineOf, tableOf } from "./table.ts";
+import { lineOf, statesOf, tableOf } from "./table.ts";
 
 const { libraries, why } = await installLibraries();
 
@@ -22,8 +22,9 @@ function judge(day: Day, results: Result[]): void {
   const failures: string[] = [];
   for (const result of results) {
     for (const verdict of verdictsOf(day, result)) {
-      if (verdict.exception === null) failures.push(lineOf(result, verdict));
-      else lines.push(`allowed (${verdict.exception}): ${lineOf(result, verdict)}`);
+      if (verdict.exception === null) {
+        failures.push(`${lineOf(result, verdict)} (${statesOf(result)})`);
+      } else lines.push(`allowed (${verdict.exception}): ${lineOf(result, verdict)}`);
     }
   }
   console.log(`${lines.join("\n")}\n`);
