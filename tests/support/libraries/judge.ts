@@ -49,16 +49,19 @@ function differencesOf(day: Day, result: Result): Difference[] {
   if (hasTwoHolders(ours, timeoutMs)) {
     found.push({ kind: "second holder", ours: ours.twoHoldersMs, java: java.twoHoldersMs });
   }
+  // Where clients are cut off every session ends, whether or not its library says so.
+  const isLostByTheDay = day.cutsClients !== undefined;
+  if (!isLostByTheDay && hasLost(ours) && !hasLost(java)) {
+    return [...found, { kind: "session", ours: 1, java: 0 }]; // all else follows from that
+  }
   const marginMs = marginOf(result);
   role.changes?.forEach((change, at) =>
     compare("event", ours.eventDelaysMs[at], java.eventDelaysMs[at], marginMs, { change })
   );
-  if (day.cutsClients !== undefined) {
-    // Every session ends on such a day, whether or not its library says so.
+  if (isLostByTheDay) {
     compare("lock", ours.lockFreeAfterMs, java.lockFreeAfterMs, lockMarginOf(result));
-  } else {
-    if (hasLost(java)) return found; // nothing else is worse than that
-    compare("session", Number(hasLost(ours)), 0);
+  } else if (hasLost(java)) {
+    return found; // no wait and no disconnect is worse than that
   }
   compare("disconnects", ours.disconnects, java.disconnects);
   compare("wait", ours.longestWaitMs, java.longestWaitMs, marginMs);
@@ -73,6 +76,9 @@ const marginOf = ({ ours, java, timeoutMs }: Result): number =>
   MARGIN_SHARE * timeoutMs + (ours.disconnects > 0 && java.disconnects > 0 ? BACKOFF_MS : 0);
 
 const lockMarginOf = ({ timeoutMs }: Result): number => MARGIN_SHARE * timeoutMs + EXPIRY_STEP_MS;
+
+const isInDoubt = ({ role, timeoutMs }: Result, { doubtMs = 0 }: Day): boolean =>
+  role.takes !== undefined && doubtMs > timeoutMs / 3;
 
 type Exception = (difference: Difference, result: Result, day: Day) => boolean;
 
@@ -89,14 +95,24 @@ const EXCEPTIONS: Readonly<Record<string, Exception>> = {
    * a holder, which may cost one disconnect, but not the session.
    */
   "prevents a second holder: the member is in doubt"({ kind, ours, java }, result, day) {
-    const { role, timeoutMs } = result;
-    if (role.takes === undefined || (day.doubtMs ?? 0) <= timeoutMs / 3) return false;
+    const { timeoutMs } = result;
+    if (!isInDoubt(result, day)) return false;
     if (kind === "disconnects") return ours === java + 1;
     if (kind !== "wait" && kind !== "event") return false;
     // kazoo and the crate zookeeper lose their watches with their connection.
     if (ours === Infinity) return result.ours.disconnects > result.java.disconnects;
     const silenceMs = Math.min(day.doubtMs, timeoutMs) - timeoutMs / 3 + TICK_MS / 2;
     return ours <= java + silenceMs + marginOf(result) + BACKOFF_MS * result.ours.disconnects;
+  },
+
+  /**
+   * After that disconnect, some libraries end a session that still has its ephemeral: the crate
+   * zookeeper at once if it was busy, and others if they find no server for about the timeout.
+   */
+  "prevents a second holder: the library then gives up"({ kind }, result, day) {
+    const { states, isExpired, lockFreeAfterMs } = result.ours;
+    return kind === "session" && isInDoubt(result, day) && isExpired &&
+      states.at(-1).afterMs < lockFreeAfterMs && result.library.endsSessions;
   },
 
   /** An event would make a holder believe for more than a third of its timeout beyond its expiry. */

@@ -18,9 +18,12 @@ export interface Library {
   readonly name: string;
   /** When it gives up on a server that sends nothing. `idle`: only while it sends no requests. */
   readonly notices: "always" | "idle" | "never";
+  /** It may call a session expired without having heard that from a server. */
+  readonly endsSessions: boolean;
   readonly command: readonly string[];
 }
 
+const ASK_THE_SERVER = ["C", "kazoo", "go-zookeeper", "node-zookeeper-client"];
 const drivers = join(scripts, "drivers");
 const JAVA_SOURCES = ["drivers/Driver.java", "drivers/CuratorDriver.java"];
 const RUST_DRIVERS = ["zookeeper_driver", "zookeeper_client_driver"];
@@ -87,5 +90,12 @@ export async function installLibraries(): Promise<{ libraries: Library[]; why?: 
     ["crate zookeeper-client", "always", [join(rust, "zookeeper_client_driver")]],
     ["zkpeer/client", "always", [process.execPath, ...own, join(drivers, "own_driver.ts")]],
   ];
-  return { libraries: rows.map(([name, notices, command]) => ({ name, notices, command })) };
+  return {
+    libraries: rows.map(([name, notices, command]) => ({
+      name,
+      notices,
+      command,
+      endsSessions: !ASK_THE_SERVER.includes(name),
+    })),
+  };
 }

@@ -2,6 +2,8 @@
 // link runs through a delay line. One follower stays sound: the rival and the writer of the changes
 // are connected to it, and a client that reconnects on the day gets there.
 
+import assert from "node:assert/strict";
+import { Buffer } from "node:buffer";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -73,7 +75,7 @@ export class Stage {
         const { host, clientPort } = mixed.seat(this.#sids[this.#hasBegun ? "sound" : place]);
         return { host, port: clientPort };
       };
-      this.#clientLines.set(place, await DelayLine.open(target().host, target));
+      this.#clientLines.set(place, await DelayLine.open(target().host, { target }));
     }
     this.#zk = mixed.client([sound], { timeoutMs: OWN_TIMEOUT_MS });
     this.rival = new Rival(this.#zk);
@@ -83,11 +85,24 @@ export class Stage {
   async #layLinks(): Promise<void> {
     for (const { sid: to, host, quorumPort, electionPort } of this.#mixed.seats) {
       for (const from of this.#mixed.sids.filter((sid) => sid !== to)) {
-        const quorum = await DelayLine.open(host, () => ({ host, port: quorumPort }));
-        const election = await DelayLine.open(host, () => ({ host, port: electionPort }));
+        const quorum = await DelayLine.open(host, { target: () => ({ host, port: quorumPort }) });
+        const election = await DelayLine.open(host, {
+          target: () => ({ host, port: electionPort }),
+          edit: (chunk) => this.#redirect(chunk, from, to),
+        });
         this.#links.push({ from, to, quorum, election });
       }
     }
+  }
+
+  /** A member dials back to the address in the other's greeting, which would bypass the lines. */
+  #redirect(chunk: Buffer, from: number, to: number): Buffer {
+    const { host, electionPort } = this.#mixed.seat(from);
+    const [own, line] = [electionPort, this.#view(to, from).electionPort].map((port) =>
+      `${host}:${port}`
+    );
+    assert.equal(line.length, own.length, "the greeting keeps its length");
+    return Buffer.from(chunk.toString("latin1").replace(own, line), "latin1");
   }
 
   #view(from: number, to: number) {

@@ -2,6 +2,7 @@
 // Unlike a door (doors.ts), it delays the end of a connection too. So with an infinite delay, one
 // side learns nothing of the other, as when all packets are lost.
 
+import type { Buffer } from "node:buffer";
 import { connect, createServer, type Server, type Socket } from "node:net";
 import { clearTimeout, setTimeout } from "node:timers";
 import type { Target } from "./doors.ts";
@@ -12,19 +13,31 @@ export interface Delays {
   readonly outMs: number;
 }
 
+export interface Route {
+  /** Asked for each connection, when its first bytes are due. */
+  target(): Target;
+  /** Changes a chunk on its way to the target. */
+  edit?(chunk: Buffer): Buffer;
+}
+
+/** A refusal cannot be passed on, so the line dials again itself, as a member would. */
+const [REDIAL_MS, REDIALS_MAX] = [50, 30];
+/** Some libraries reconnect without a pause. They would keep this process from its other lines. */
+const LIFE_MIN_MS = 500;
+
 export class DelayLine {
-  readonly #server: Server;
+  readonly #route: Route;
+  readonly #server: Server = createServer((near) => this.#join(near));
   readonly #lanes = new Set<Lane>();
   readonly #sockets = new Set<Socket>();
   #delays: Delays = { inMs: 0, outMs: 0 };
 
-  private constructor(target: () => Target) {
-    this.#server = createServer((near) => this.#join(near, target));
+  private constructor(route: Route) {
+    this.#route = route;
   }
 
-  /** `target` is asked for each connection, when its first bytes have passed. */
-  static async open(host: string, target: () => Target): Promise<DelayLine> {
-    const line = new DelayLine(target);
+  static async open(host: string, route: Route): Promise<DelayLine> {
+    const line = new DelayLine(route);
     await new Promise<void>((done, failed) =>
       line.#server.on("error", failed).listen(0, host, done)
     );
@@ -53,56 +66,71 @@ export class DelayLine {
     this.break();
   }
 
-  #join(near: Socket, target: () => Target): void {
+  #join(near: Socket): void {
     let far: Socket | null = null;
-    const dial = (): Socket => {
-      const { port, host } = target();
-      return this.#feed(connect(port, host), new Lane(() => this.#delays.outMs, () => near));
+    let isDialled = false;
+    const back = new Lane(() => this.#delays.outMs, () => near);
+    const there = new Lane(() => this.#delays.inMs, () => {
+      if (!isDialled) dial(this.#route.target(), REDIALS_MAX);
+      isDialled = true;
+      return far;
+    });
+    const dial = (target: Target, redials: number): void => {
+      if (!this.#lanes.has(there)) return;
+      const socket = this.#keep(connect(target.port, target.host, () => {
+        far = socket;
+        there.pass();
+      }));
+      socket.on("data", (chunk: Buffer) => back.add(chunk)).on("close", () => {
+        if (far !== null || redials === 0) back.add(null);
+        else setTimeout(() => dial(target, redials - 1), REDIAL_MS);
+      });
     };
-    this.#feed(near, new Lane(() => this.#delays.inMs, () => far ??= dial()));
+    this.#lanes.add(there).add(back);
+    this.#keep(near).on("close", () => there.add(null))
+      .on("data", (chunk: Buffer) => there.add(this.#route.edit?.(chunk) ?? chunk));
   }
 
-  #feed(socket: Socket, lane: Lane): Socket {
+  #keep(socket: Socket): Socket {
     this.#sockets.add(socket);
-    this.#lanes.add(lane);
     socket.setNoDelay(true);
-    socket.on("data", (chunk: Uint8Array) => lane.add(chunk));
-    socket.on("error", () => socket.destroy());
-    socket.on("close", () => {
-      this.#sockets.delete(socket);
-      if (this.#lanes.has(lane)) lane.add(null);
-    });
-    return socket;
+    return socket.on("error", () => socket.destroy())
+      .on("close", () => this.#sockets.delete(socket));
   }
 }
 
 /** One direction of a connection. A chunk of null is its end. */
 class Lane {
   readonly #delayMs: () => number;
-  readonly #receiver: () => Socket;
-  #queue: { readonly sentAt: number; readonly chunk: Uint8Array | null }[] = [];
+  /** Null while it is being dialled. */
+  readonly #receiver: () => Socket | null;
+  readonly #openedAt = performance.now();
+  readonly #queue: { readonly sentAt: number; readonly chunk: Uint8Array | null }[] = [];
   #alarm: ReturnType<typeof setTimeout> | undefined;
+  #isDropped = false;
 
-  constructor(delayMs: () => number, receiver: () => Socket) {
+  constructor(delayMs: () => number, receiver: () => Socket | null) {
     this.#delayMs = delayMs;
     this.#receiver = receiver;
   }
 
   add(chunk: Uint8Array | null): void {
-    this.#queue.push({ sentAt: performance.now(), chunk });
+    const earliest = chunk === null ? this.#openedAt + LIFE_MIN_MS : 0;
+    this.#queue.push({ sentAt: Math.max(performance.now(), earliest), chunk });
     this.pass();
   }
 
   /** Hands over what is due, and sets the alarm for the rest. */
   pass(): void {
     clearTimeout(this.#alarm);
-    while (this.#queue.length > 0) {
+    while (this.#queue.length > 0 && !this.#isDropped) {
       const { sentAt, chunk } = this.#queue[0];
       const restMs = sentAt + this.#delayMs() - performance.now();
       if (restMs === Infinity) return;
       if (restMs > 0) return void (this.#alarm = setTimeout(() => this.pass(), restMs));
-      this.#queue.shift();
       const receiver = this.#receiver();
+      if (receiver === null) return;
+      this.#queue.shift();
       if (!receiver.writable) continue;
       if (chunk === null) receiver.end();
       else receiver.write(chunk);
@@ -110,7 +138,7 @@ class Lane {
   }
 
   drop(): void {
+    this.#isDropped = true;
     clearTimeout(this.#alarm);
-    this.#queue = [];
   }
 }
