@@ -136,10 +136,10 @@ const memberCut = (place: Place): Day => ({
   doubtMs: Infinity,
   // A taker's create still gets out, and its commit arrives when nothing gets out any more.
   async trouble(stage) {
-    stage.delayMember(place, { inMs: 300 });
-    await wait(200);
-    stage.delayMember(place, { inMs: 300, outMs: Infinity });
-    await wait(400);
+    stage.delayMember(place, { inMs: 600 });
+    await wait(500);
+    stage.delayMember(place, { inMs: 600, outMs: Infinity });
+    await wait(1000);
     stage.delayMember(place, { inMs: Infinity, outMs: Infinity });
   },
 });

@@ -26,6 +26,8 @@ export interface Figures {
   readonly longestWaitMs: number;
   /** For each change of its role, from the moment at which the write was sent. */
   readonly eventDelaysMs: readonly number[];
+  /** It was told that it has its ephemeral. */
+  readonly hasHeld: boolean;
   /** Until the rival had its ephemeral. */
   readonly lockFreeAfterMs: number;
   /** For how long the library said "connected" after that. */

@@ -94,6 +94,7 @@ export class Program {
       eventDelaysMs: this.#changesMs.map((ms) =>
         (this.#eventsAt.get(changePath(ms)) ?? Infinity) - start - ms
       ),
+      hasHeld: this.#heldAt !== null,
       lockFreeAfterMs: takenAt - start,
       twoHoldersMs: this.#connectedMs(Math.max(takenAt, this.#heldAt ?? Infinity), end),
     };

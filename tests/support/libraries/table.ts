@@ -23,6 +23,7 @@ const COLUMNS: Readonly<Record<string, (sessions: Session[]) => string | number>
   "longest wait, s": (all) => seconds(Math.max(...all.map(({ longestWaitMs }) => longestWaitMs))),
   "late events": (all) =>
     all.flatMap((one) => one.eventDelaysMs).filter((ms) => ms > LATE_MS).length,
+  "holders": (all) => all.filter(({ hasHeld }) => hasHeld).length,
   "last lock free, s": (all) => {
     const times = all.map(({ lockFreeAfterMs }) => lockFreeAfterMs).filter(Number.isFinite);
     return times.length === 0 ? "-" : seconds(Math.max(...times));
