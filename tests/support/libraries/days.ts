@@ -26,6 +26,8 @@ export interface Day {
   readonly lastsMs: number;
   /** By default so long that no member loses its role, even on a busy machine. */
   readonly syncLimit?: number;
+  /** In place of the judge's margin, on a day that costs the machine little. */
+  readonly marginShare?: number;
   trouble(stage: Stage): Promise<void> | void;
 
   // What judge.ts must know to allow an exception:
@@ -123,6 +125,7 @@ const IDLENESS: Day = {
   places: VOTERS,
   timeoutsMs: [30_000],
   lastsMs: 70_000,
+  marginShare: 1 / 24,
   trouble() {},
 };
 
@@ -144,7 +147,7 @@ const memberCut = (place: Place): Day => ({
   },
 });
 
-export const CLIENT_CUT: Day = {
+const CLIENT_CUT: Day = {
   name: "clients are cut off",
   roles: CUT_OFF,
   places: VOTERS,

@@ -54,10 +54,13 @@ function differencesOf(day: Day, result: Result): Difference[] {
   if (!isLostByTheDay && hasLost(ours) && !hasLost(java)) {
     return [...found, { kind: "session", ours: 1, java: 0 }]; // all else follows from that
   }
-  const marginMs = marginOf(result);
-  role.changes?.forEach((change, at) =>
-    compare("event", ours.eventDelaysMs[at], java.eventDelaysMs[at], marginMs, { change })
-  );
+  const marginMs = marginOf(day, result);
+  role.changes?.forEach((change, at) => {
+    // If a library gives up at about that time at Java too, chance decides whether it has the event.
+    const gaveUpMs = java.states[0]?.afterMs ?? Infinity;
+    if (isLostByTheDay && gaveUpMs <= (change + MARGIN_SHARE) * timeoutMs) return;
+    compare("event", ours.eventDelaysMs[at], java.eventDelaysMs[at], marginMs, { change });
+  });
   if (isLostByTheDay) {
     compare("lock", ours.lockFreeAfterMs, java.lockFreeAfterMs, lockMarginOf(result));
   } else if (hasLost(java)) {
@@ -71,9 +74,10 @@ function differencesOf(day: Day, result: Result): Difference[] {
 const hasLost = (figures: Figures): boolean =>
   figures.isExpired || figures.lockFreeAfterMs < Infinity;
 
-/** After a disconnect, the time of an answer also depends on a library's pause and on a tick. */
-const marginOf = ({ ours, java, timeoutMs }: Result): number =>
-  MARGIN_SHARE * timeoutMs + (ours.disconnects > 0 && java.disconnects > 0 ? BACKOFF_MS : 0);
+/** After a disconnect, the time of an answer also depends on a library's pause. */
+const marginOf = (day: Day, { ours, java, timeoutMs }: Result): number =>
+  (day.marginShare ?? MARGIN_SHARE) * timeoutMs +
+  (ours.disconnects > 0 && java.disconnects > 0 ? BACKOFF_MS : 0);
 
 const lockMarginOf = ({ timeoutMs }: Result): number => MARGIN_SHARE * timeoutMs + EXPIRY_STEP_MS;
 
@@ -91,8 +95,8 @@ const EXCEPTIONS: Readonly<Record<string, Exception>> = {
   },
 
   /**
-   * A member without news for a third of the timeout cannot tell that from a cut. It stops answering
-   * a holder, which may cost one disconnect, but not the session.
+   * A member without news for a third of the timeout cannot tell that from a cut. It stops
+   * answering a holder, which may cost one disconnect, but not the session.
    */
   "prevents a second holder: the member is in doubt"({ kind, ours, java }, result, day) {
     const { timeoutMs } = result;
@@ -102,7 +106,7 @@ const EXCEPTIONS: Readonly<Record<string, Exception>> = {
     // kazoo and the crate zookeeper lose their watches with their connection.
     if (ours === Infinity) return result.ours.disconnects > result.java.disconnects;
     const silenceMs = Math.min(day.doubtMs, timeoutMs) - timeoutMs / 3 + TICK_MS / 2;
-    return ours <= java + silenceMs + marginOf(result) + BACKOFF_MS * result.ours.disconnects;
+    return ours <= java + silenceMs + marginOf(day, result) + BACKOFF_MS * result.ours.disconnects;
   },
 
   /**
@@ -121,12 +125,18 @@ const EXCEPTIONS: Readonly<Record<string, Exception>> = {
       change > 2 / 3;
   },
 
-  "the move is not committed yet"({ kind, ours }, result, { moveWaitsMs }) {
-    return kind === "wait" && moveWaitsMs !== undefined && ours <= moveWaitsMs + marginOf(result);
+  /** A request after a reconnect waits, and so do the pings behind it, until the library gives up. */
+  "the move is not committed yet"({ kind, ours, java }, result, day) {
+    const { library, role, timeoutMs } = result;
+    if (day.moveWaitsMs === undefined) return false;
+    if (kind === "wait") return ours <= day.moveWaitsMs + marginOf(day, result);
+    return kind === "disconnects" && (role.repeats !== undefined || library.readsAtConnect) &&
+      ours <= java + day.moveWaitsMs / (library.patience * timeoutMs);
   },
 
   "a dead holder was sent an event"({ kind, ours, java }, result) {
-    return kind === "lock" && result.ours.eventDelaysMs.some((ms) => ms < Infinity) &&
-      ours <= java + result.timeoutMs / 3 + lockMarginOf(result);
+    const { role, timeoutMs } = result;
+    return kind === "lock" && (role.changes ?? []).some((change) => change <= 2 / 3) &&
+      ours <= java + timeoutMs / 3 + lockMarginOf(result);
   },
 };

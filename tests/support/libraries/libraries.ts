@@ -1,5 +1,5 @@
 // The client libraries that go through the bad days: how each one's driver is built and started,
-// and whether it notices a silent server. The test checks that claim, and leader_changes.md has it.
+// and those of its habits on which the exceptions of judge.ts depend.
 
 import { join } from "node:path";
 import process from "node:process";
@@ -18,12 +18,18 @@ export interface Library {
   readonly name: string;
   /** When it gives up on a server that sends nothing. `idle`: only while it sends no requests. */
   readonly notices: "always" | "idle" | "never";
+  /** After which share of the timeout it does so. */
+  readonly patience: number;
+  /** It sends a read of its own after each handshake. */
+  readonly readsAtConnect: boolean;
   /** It may call a session expired without having heard that from a server. */
   readonly endsSessions: boolean;
   readonly command: readonly string[];
 }
 
-const ASK_THE_SERVER = ["C", "kazoo", "go-zookeeper", "node-zookeeper-client"];
+const USUAL = { notices: "always", patience: 2 / 3, readsAtConnect: false, endsSessions: false };
+const NEVER_NOTICES = { notices: "never", patience: Infinity };
+
 const drivers = join(scripts, "drivers");
 const JAVA_SOURCES = ["drivers/Driver.java", "drivers/CuratorDriver.java"];
 const RUST_DRIVERS = ["zookeeper_driver", "zookeeper_client_driver"];
@@ -78,24 +84,40 @@ export async function installLibraries(): Promise<{ libraries: Library[]; why?: 
     ["java", ...defaultJvmArgs, "-cp", `${jars}:${classes}`].concat(words);
   const netty = "-Dzookeeper.clientCnxnSocket=org.apache.zookeeper.ClientCnxnSocketNetty";
   const own = ownRuntime === "deno" ? ["run", "-A", "--no-check"] : ["--import", "tsx"];
-  const rows: [string, Library["notices"], string[]][] = [
-    ["Java with NIO", "always", java(classpath, "Driver")],
-    ["Java with Netty", "always", java(classpath, netty, "Driver")],
-    ["Curator", "always", java(curatorJars, "CuratorDriver")],
-    ["C", "always", ["env", `LD_LIBRARY_PATH=${libraryOf(c)}`, join(c, "driver")]],
-    ["kazoo", "idle", kazooCommand(kazoo.dir, "drivers/kazoo_driver.py")],
-    ["go-zookeeper", "always", [join(go, "driver")]],
-    ["node-zookeeper-client", "never", ["node", join(drivers, "node_driver.cjs"), node]],
-    ["crate zookeeper", "never", [join(rust, "zookeeper_driver")]],
-    ["crate zookeeper-client", "always", [join(rust, "zookeeper_client_driver")]],
-    ["zkpeer/client", "always", [process.execPath, ...own, join(drivers, "own_driver.ts")]],
+  const libraries = [
+    { name: "Java with NIO", command: java(classpath, "Driver"), endsSessions: true },
+    { name: "Java with Netty", command: java(classpath, netty, "Driver"), endsSessions: true },
+    {
+      name: "Curator",
+      command: java(curatorJars, "CuratorDriver"),
+      endsSessions: true,
+      readsAtConnect: true,
+    },
+    { name: "C", command: ["env", `LD_LIBRARY_PATH=${libraryOf(c)}`, join(c, "driver")] },
+    { name: "kazoo", command: kazooCommand(kazoo.dir, "drivers/kazoo_driver.py"), notices: "idle" },
+    { name: "go-zookeeper", command: [join(go, "driver")] },
+    {
+      name: "node-zookeeper-client",
+      command: ["node", join(drivers, "node_driver.cjs"), node],
+      ...NEVER_NOTICES,
+    },
+    {
+      name: "crate zookeeper",
+      command: [join(rust, "zookeeper_driver")],
+      ...NEVER_NOTICES,
+      endsSessions: true,
+    },
+    {
+      name: "crate zookeeper-client",
+      command: [join(rust, "zookeeper_client_driver")],
+      patience: 2 / 5,
+      endsSessions: true,
+    },
+    {
+      name: "zkpeer/client",
+      command: [process.execPath, ...own, join(drivers, "own_driver.ts")],
+      endsSessions: true,
+    },
   ];
-  return {
-    libraries: rows.map(([name, notices, command]) => ({
-      name,
-      notices,
-      command,
-      endsSessions: !ASK_THE_SERVER.includes(name),
-    })),
-  };
+  return { libraries: libraries.map((library) => ({ ...USUAL, ...library })) };
 }

@@ -28,5 +28,10 @@ function judge(day: Day, results: Result[]): void {
     }
   }
   console.log(`${lines.join("\n")}\n`);
+  const missed = results.filter(({ java }) => java.hasHeld && java.lockFreeAfterMs === Infinity);
+  assert.ok(
+    !day.cutsClients || missed.length === 0,
+    "the rival takes the lock of each dead holder",
+  );
   assert.ok(failures.length === 0, `worse at zkpeer than at Java:\n${failures.join("\n")}`);
 }
