@@ -237,8 +237,8 @@ export class Leases {
   }
 
   /**
-   * Until when this client can wait for a proof, and still has time to move with its session. Proofs
-   * come every half tick, and a new role needs time for its first.
+   * Until when this client can wait for a proof, and still has time to move with its session.
+   * Proofs come every half tick, and a new role needs time for its first.
    */
   closesAt({ lease, timeoutMs }: Connection): Millis {
     if (!lease.applies) return Infinity;
