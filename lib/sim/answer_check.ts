@@ -318,7 +318,9 @@ export class AnswerCheck {
   /** That time, or when the holder spoke again if it had been silent for too long by then. */
   #heardInTime({ heardAt, timeoutMs }: Connection, at: Millis): Millis {
     const last = heardAt.findLastIndex((each) => each <= at);
-    const isSilent = at - heardAt[last] > SILENT_SHARE * (timeoutMs ?? 0);
+    // It may reach that limit while its extension is on its way.
+    const readyAt = at + PROMPT_MS + this.#soundness.slowMsSince(at);
+    const isSilent = readyAt - heardAt[last] > SILENT_SHARE * (timeoutMs ?? 0);
     return isSilent ? heardAt[last + 1] ?? this.#now : at;
   }
 
