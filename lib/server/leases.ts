@@ -15,6 +15,7 @@
 import { assert, present } from "../base/assert.ts";
 import { Deque } from "../base/deque.ts";
 import type { SessionId } from "../base/ids.ts";
+import { Rarely } from "../base/rarely.ts";
 import type { Millis, Trace } from "../ports.ts";
 import type { Connection, Lease } from "./connection.ts";
 import type { Backend } from "./request.ts";
@@ -70,6 +71,7 @@ export class Leases {
   readonly #createdAt: Millis;
   #roleBeganAt: Millis;
   #tickAt: Millis = Infinity;
+  readonly #departures = new Rarely(60_000);
   /** When {@link silentHolders} is due. */
   silenceAt: Millis = Infinity;
 
@@ -268,11 +270,25 @@ export class Leases {
         this.#tickAt = Math.min(this.#tickAt, at > mono ? at : mono + LOOK_SHARE * conn.timeoutMs);
       }
     }
-    if (closed === 0) return;
-    state.note("warn", "server", "closing clients, because their sessions may expire", {
-      closed,
+    if (closed > 0) this.#warn("closing clients, because their sessions may expire", { closed });
+  }
+
+  /** The client has closed its connection. At a member that lags, holders give up before 5/8. */
+  left(conn: Connection): void {
+    const { mono } = this.#state;
+    const hasWaited = conn.out !== null && !this.#isProved(conn, mono);
+    if (!hasWaited || !this.#isHolder(conn)) return;
+    const times = this.#departures.happened("", mono);
+    const text = "clients with ephemerals give up, because their replies wait for a quorum";
+    if (times > 0) this.#warn(text, { times });
+  }
+
+  #warn(text: string, count: Record<string, number>): void {
+    const { mono, note, tracker } = this.#state;
+    note("warn", "server", text, {
+      ...count,
       unheardMs: Math.round(mono - Math.max(this.#provedAt, this.#createdAt)),
-      hint: state.tracker === null
+      hint: tracker === null
         ? "check the leader, and the network between it and this server"
         : "check the followers, and the network between them and this leader",
     });

@@ -194,6 +194,7 @@ export class Server {
     if (conn.state === "closed") return;
     if (conn.isOpen) {
       this.#drops.add(1); // the client left without closing its session
+      this.#state.leases.left(conn);
       this.#state.forget(conn);
     }
     conn.state = "closed";

@@ -268,6 +268,20 @@ it("clients are closed 5/8 of their timeout after the last proof, without what h
   assert.deepEqual([short.isReset, long.isReset], [true, true]);
 });
 
+it("a holder that gives up while its reply waits for a proof is logged, once a minute", () => {
+  const learner = provedLearner();
+  const [early, idle, ...waiting] = [1, 2, 3, 4].map(() => holderAt(learner));
+  const plain = learner.connect(TIMEOUT_MS);
+  const countAfter = (client) => {
+    learner.server.closed(client.conn);
+    return learner.notes.filter((text) => text.includes("give up")).length;
+  };
+  assert.equal(countAfter(early), 0);
+  learner.mono += 4000;
+  for (const client of [plain, ...waiting]) isAnswered(client);
+  assert.deepEqual([idle, plain, ...waiting].map(countAfter), [0, 0, 1, 1]);
+});
+
 it("a hold that fails resets the clients whose replies are still on their way, and no other", () => {
   const [learner, slow] = connected();
   const idle = learner.connect(TIMEOUT_MS);
