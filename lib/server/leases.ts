@@ -196,10 +196,20 @@ export class Leases {
     return sessions;
   }
 
-  /** The oldest report that was not known to have arrived has reached the leader. */
+  /**
+   * The oldest report that was not known to have arrived has reached the leader. If that was after
+   * a session's time had run out, the leader may have ignored it, and may be ending that session.
+   * Only a reconnect tells a holder the truth then. An open write may still make a client one, but
+   * a later write of such a session would be refused.
+   */
   arrived(): void {
+    const state = this.#state;
     const { conns, untils } = present(this.#reports.shift(), "the report of a receipt");
-    conns.forEach((conn, i) => leaseOf(conn).countedUntil = untils[i]);
+    conns.forEach((conn, i) => {
+      const isLate = state.mono >= conn.lease.countedUntil;
+      if (isLate && this.#isHolder(conn)) state.close(conn);
+      else if (!isLate || !conn.isWaiting) leaseOf(conn).countedUntil = untils[i];
+    });
     this.renewals += 1;
   }
 

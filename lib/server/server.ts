@@ -324,6 +324,7 @@ export class Server {
 
   /** Learners: the leader has got the oldest result of {@link touched} that was in doubt. */
   reportArrived(): void {
+    this.#state.readClock();
     this.#state.leases.arrived();
   }
 

@@ -153,6 +153,23 @@ describe("a report", () => {
     assert.deepEqual(untils, [START + T + 150, START + T + 250]);
   });
 
+  const [OPEN_WRITE, PLAIN] = [{ ephemerals: 0, isWaiting: true }, { ephemerals: 0 }];
+  const RECEIPTS = [
+    ["counts if its receipt comes before the session can expire", {}, T - 1, 9000, []],
+    ["closes a holder if its receipt comes later", {}, T, 0, [T]],
+    ["does not count then for a client with an open request", OPEN_WRITE, T, 0, []],
+    ["counts then for any other client", PLAIN, T, 9000, []],
+  ];
+  for (const [claim, facts, ms, gainedMs, closed] of RECEIPTS) {
+    it(claim, () => {
+      const server = new Server();
+      const conn = server.connect(facts);
+      server.at(9000).leases.report(0);
+      server.at(ms).leases.arrived();
+      assert.deepEqual([conn.lease.countedUntil, server.closed], [START + T + gainedMs, closed]);
+    });
+  }
+
   const EARLY = [
     ["is not hastened for a session of three ticks", 3 * TICK, [0], [false]],
     ["is hastened for a shorter one", 3 * TICK - 1, [0], [true]],

@@ -1006,6 +1006,13 @@ export const GUARD_MUTANTS = rows<string>(
     "server/leases",
   ],
   [
+    "a receipt counts for a session that the leader is ending",
+    "server/leases.ts",
+    "state.mono >= conn.lease.countedUntil",
+    "false",
+    "server/lease_rules",
+  ],
+  [
     "a client without an ephemeral waits for a lease",
     "server/leases.ts",
     "(!conn.isOpen || this.#hasEphemeral(conn))",
