@@ -33,6 +33,8 @@ const LATELY_TICKS = 2;
 const SILENT_SHARE = 2 / 3;
 /** A session that is silent for this share may be about to expire, and its client may be closed. */
 const DOOMED_SHARE = 3 / 4;
+/** A holder may be closed if its member's news is late by this share (quorum.md 7.16). */
+const LAG_SHARE = 1 / 3;
 
 interface Request {
   readonly xid: number;
@@ -88,6 +90,8 @@ export class AnswerCheck {
   readonly #connections = new WeakMap<SimLink, Connection | null>();
   /** By the client's name: when it last gave up a handshake, or a server read such a one. */
   readonly #gaveUpAt = new Map<string, Millis>();
+  /** By the client's name: the end on which it has last written. */
+  readonly #latestEnds = new Map<string, SimLink>();
   readonly #members = new Map<Node, Member>();
 
   constructor(cluster: Cluster, sessions: SessionJudge, violation: (what: string) => void) {
@@ -103,6 +107,7 @@ export class AnswerCheck {
     };
     internet.tap = (end, bytes) => {
       tap?.(end, bytes);
+      if (end.local.host.startsWith(CLIENT_NETWORK)) this.#latestEnds.set(end.proc.name, end);
       const connection = this.#connections.get(end);
       if (connection) this.#written(connection, bytes);
     };
@@ -231,7 +236,9 @@ export class AnswerCheck {
     const connection = this.#connections.get(serverEnd);
     if (!connection) return;
     this.#forget(serverEnd, connection);
-    if (connection.timeoutMs === null) return;
+    // A client may have gone on to a new connection, after a reset that only it has seen.
+    const hasLeft = this.#latestEnds.get(connection.client) !== serverEnd.other;
+    if (connection.timeoutMs === null || hasLeft) return;
     if (end === serverEnd) this.#member(connection.node).closed.push({ connection, at: this.#now });
     const [request] = connection.open;
     if (request === undefined || !serverEnd.isWritable) return;
@@ -291,6 +298,9 @@ export class AnswerCheck {
     const since = hasExpired ? closedAt - 2 * timeoutMs : closedAt - PROMPT_MS;
     const isHolder = connection.isHolder || connection.releasedAt >= since;
     const wasDoomed = wasSilent(connection, since, closedAt);
+    // Slow packets that add up to this are a lag, which a member cannot tell from a cut.
+    const slowMs = this.#soundness.slowMsSince(closedAt - timeoutMs);
+    if (isHolder && slowMs > LAG_SHARE * timeoutMs) return;
     if (wasDoomed || !this.#isBoundSince(node, since, isHolder || hasExpired)) return;
     this.#violation(
       `a client is disconnected, and would not be on Java: ${node.name} has closed ${client} at ` +

@@ -39,6 +39,20 @@ describe("the clients of all libraries", () => {
   }
 });
 
+describe("a seed with all strains that has once failed", () => {
+  const ROWS = [
+    [40448, {}, "a learner took the receipt of a late report for a lease"],
+    [50302, { guests: true }, "the same, with guests"],
+    [200226, {}, "of the check: a client had gone on to a new connection"],
+  ];
+  for (const [seed, options, what] of ROWS) {
+    it(`${seed}: ${what}`, () => {
+      const { violations } = tryRun({ seed, members: null, minutes: 1, profile: null, ...options });
+      assert.deepEqual(violations, []);
+    });
+  }
+});
+
 /** The first violation of some seeds, while these methods of Leases are replaced. */
 function foundWith(methods, day) {
   const originals = Object.keys(methods).map((name) => [name, Leases.prototype[name]]);
