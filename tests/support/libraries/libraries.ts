@@ -8,7 +8,7 @@ import { installed as curator } from "../clients/curator.ts";
 import { install, type Installed, scripts } from "../clients/install.ts";
 import { installed as kazoo, kazooCommand } from "../clients/kazoo.ts";
 import { PURE_CLIENT } from "../clients/npm.ts";
-import { defaultJvmArgs, javaUnavailable, prepare } from "../servers/java.ts";
+import { defaultJvmArgs, javaUnavailable, prepare, WITHOUT_DNS } from "../servers/java.ts";
 import { ownRuntime } from "../servers/zkpeer.ts";
 
 /** The release of the servers that zkpeer is compared with, and of Apache's Java client. */
@@ -81,7 +81,7 @@ export async function installLibraries(): Promise<{ libraries: Library[]; why?: 
   const [classes, c, go, node, rust] = all.map(({ dir }) => dir);
   const { classpath } = await prepare(JAVA);
   const java = (jars: string, ...words: string[]) =>
-    ["java", ...defaultJvmArgs, "-cp", `${jars}:${classes}`].concat(words);
+    ["java", ...defaultJvmArgs, WITHOUT_DNS, "-cp", `${jars}:${classes}`].concat(words);
   const netty = "-Dzookeeper.clientCnxnSocket=org.apache.zookeeper.ClientCnxnSocketNetty";
   const own = ownRuntime === "deno" ? ["run", "-A", "--no-check"] : ["--import", "tsx"];
   const libraries = [

@@ -10,6 +10,7 @@ import { join } from "node:path";
 import { setTimeout as wait } from "node:timers/promises";
 import type { ZkClient } from "../../../lib/client/client.ts";
 import { DelayLine, type Delays } from "../servers/delay_line.ts";
+import { WITHOUT_DNS } from "../servers/java.ts";
 import { MixedEnsemble } from "../servers/mixed_ensemble.ts";
 import { hangDisk, slowDiskLibrary } from "../servers/secured.ts";
 import { unbroken } from "../until.ts";
@@ -56,6 +57,7 @@ export class Stage {
       observers: [OBSERVER],
       env,
       javaEnv: env,
+      jvmArgs: [WITHOUT_DNS],
       view: (from, to) => this.#view(from, to),
       settings: {
         tickTime: `${TICK_MS}`,

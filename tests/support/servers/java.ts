@@ -33,6 +33,9 @@ export const defaultJvmArgs: readonly string[] = [
   "-Xshare:auto",
 ];
 
+/** Java looks up the name of each address. A name server that does not answer costs it 10 s. */
+export const WITHOUT_DNS = "-Djdk.net.hosts.file=/etc/hosts";
+
 /** {@link defaultJvmArgs}, and the classes that {@link prepare} has archived. */
 export function quickJvmArgs({ version }: JavaDist): readonly string[] {
   const archive = archiveOf(version);
