@@ -17,6 +17,7 @@ const UNHARMED = {
 };
 
 const [LAG, MOVE, CUT] = [{ doubtMs: 9000 }, { moveWaitsMs: 9000 }, { cutsClients: "both ways" }];
+const SLOW = { roundTripMs: 1000 };
 const TWO = { twoHoldersMs: 2000 };
 const ONCE = { disconnects: 1 };
 const GAVE_UP = { isExpired: true, states: [{ afterMs: 8000 }], lockFreeAfterMs: 12_000 };
@@ -31,6 +32,7 @@ const ALLOWED = [
   ["a library that then gives up", LAG, HOLDER, GAVE_UP, {}, { endsSessions: true }],
   ["a reader's wait for its move", MOVE, READER, { longestWaitMs: 9000 }],
   ["a reader's disconnect in that wait", MOVE, READER, ONCE],
+  ["a holder's wait for an extension", SLOW, holding(READER), { longestWaitMs: 3000 }],
   ["a later lock after an event", CUT, told(0.5), freeAfter(19_000), freeAfter(12_000)],
   ["a silent holder without its event", CUT, told(0.8), NO_EVENT],
   ["a second holder with a busy kazoo", CUT, BUSY_HOLDER, TWO, TWO, { notices: "idle" }],
@@ -45,6 +47,8 @@ const REFUSED = [
   }],
   ["a wait beyond the move's commit", MOVE, READER, { longestWaitMs: 11_000 }],
   ["an idle client's disconnect in a move", MOVE, HOLDER, ONCE],
+  ["a wait of five round trips", SLOW, holding(READER), { longestWaitMs: 5000 }],
+  ["a reader's wait on a slow link", SLOW, READER, { longestWaitMs: 3000 }],
   ["a later lock without an event", CUT, HOLDER, freeAfter(19_000), freeAfter(12_000)],
   ["a lock that is much later", CUT, told(0.5), freeAfter(21_000), freeAfter(12_000)],
   ["a missing event of a holder that was heard", CUT, told(0.5), NO_EVENT],

@@ -36,6 +36,8 @@ export interface Day {
   readonly doubtMs?: number;
   /** Clients reconnect, and nothing can be committed for so long. */
   readonly moveWaitsMs?: number;
+  /** The time of a round trip between a learner and its leader. */
+  readonly roundTripMs?: number;
   /** Nothing that clients send arrives. With `both ways`, no close reaches them either. */
   readonly cutsClients?: "one way" | "both ways";
 }
@@ -109,6 +111,7 @@ const SLOW_LINKS: Day = {
   places: VOTERS,
   timeoutsMs: [12_000],
   lastsMs: 24_000,
+  roundTripMs: 1000,
   trouble(stage) {
     stage.delayMember("leader", { inMs: 500, outMs: 500 });
     stage.delayClients({ inMs: 500, outMs: 500 });

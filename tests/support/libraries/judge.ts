@@ -134,6 +134,13 @@ const EXCEPTIONS: Readonly<Record<string, Exception>> = {
       ours <= java + day.moveWaitsMs / (library.patience * timeoutMs);
   },
 
+  /** A learner may send a holder nothing until the leader has confirmed that its session lasts. */
+  "an extension waits for the leader"({ kind, ours, java }, result, day) {
+    if (day.roundTripMs === undefined || (kind !== "wait" && kind !== "event")) return false;
+    return result.role.takes !== undefined && result.place !== "leader" &&
+      ours <= java + 3 * day.roundTripMs + marginOf(day, result);
+  },
+
   "a dead holder was sent an event"({ kind, ours, java }, result) {
     const { role, timeoutMs } = result;
     return kind === "lock" && (role.changes ?? []).some((change) => change <= 2 / 3) &&
