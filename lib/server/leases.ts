@@ -38,6 +38,7 @@ const [SHORT_TICKS, EARLY_REPORTS_MAX] = [3, 16];
 
 /** The sessions in one answer to a PING, and until when the leader is asked to count each. */
 interface Report {
+  readonly sentAt: Millis;
   readonly conns: readonly Connection[];
   readonly untils: readonly Millis[];
 }
@@ -64,6 +65,8 @@ export class Leases {
   /** Reports that may not have arrived. They are numbered from 0. */
   readonly #reports = new Deque<Report>();
   #nextReport = 0;
+  /** How long the latest report has waited for its receipt. */
+  #receiptMs: Millis = 0;
   #wantsRenewal = false;
   #nextEarlyAt: Millis = -Infinity;
   /** See `Backend.provedAt`. What an earlier role has proved stays true. */
@@ -117,7 +120,8 @@ export class Leases {
 
   /** Like {@link covers}, for bytes that are due. It also asks for what they need. */
   obtain(conn: Connection, now: Millis): boolean {
-    const until = neededUntil(conn, now);
+    // The client's next ping needs a round trip for a PING, and one for its receipt.
+    const until = neededUntil(conn, now + 2 * this.#receiptMs);
     const isProved = this.#isProved(conn, now);
     const isShort = !isCounted(conn, now) || expiryOf(conn) < until;
     if ((isProved && !isShort) || !this.#isHolder(conn)) return true;
@@ -191,7 +195,7 @@ export class Leases {
       const ms = Math.max(Math.floor(until + spareMs - mono), isWhole ? timeoutMs : 1);
       return [sessionId, Math.min(ms, 0x7fffffff)];
     });
-    this.#reports.push({ conns, untils: sessions.map(([, ms]) => mono + ms) });
+    this.#reports.push({ sentAt: mono, conns, untils: sessions.map(([, ms]) => mono + ms) });
     this.#nextReport += 1;
     return sessions;
   }
@@ -204,12 +208,19 @@ export class Leases {
    */
   arrived(): void {
     const state = this.#state;
-    const { conns, untils } = present(this.#reports.shift(), "the report of a receipt");
-    conns.forEach((conn, i) => {
+    const { sentAt, conns, untils } = present(this.#reports.shift(), "the report of a receipt");
+    this.#receiptMs = state.mono - sentAt;
+    let closed = 0;
+    for (const [i, conn] of conns.entries()) {
       const isLate = state.mono >= conn.lease.countedUntil;
-      if (isLate && this.#isHolder(conn)) state.close(conn);
-      else if (!isLate || !conn.isWaiting) leaseOf(conn).countedUntil = untils[i];
-    });
+      if (isLate && conn.isOpen && this.#isHolder(conn)) {
+        state.close(conn);
+        closed += 1;
+      } else if (!isLate || (conn.isOpen && !conn.isWaiting)) {
+        leaseOf(conn).countedUntil = untils[i];
+      }
+    }
+    if (closed > 0) this.#warn("closing clients whose sessions were reported too late", { closed });
     this.renewals += 1;
   }
 
@@ -218,6 +229,7 @@ export class Leases {
     const { connections, tracker, mono } = this.#state;
     const arrived = this.#arrivedCount;
     this.#roleBeganAt = mono;
+    this.#receiptMs = 0;
     this.#unreported = [];
     this.#reports.clear();
     this.#nextReport += 1;

@@ -167,6 +167,7 @@ describe("a report", () => {
       server.at(9000).leases.report(0);
       server.at(ms).leases.arrived();
       assert.deepEqual([conn.lease.countedUntil, server.closed], [START + T + gainedMs, closed]);
+      assert.equal(server.notes.length, closed.length);
     });
   }
 
@@ -225,6 +226,15 @@ describe("bytes for an idle holder", () => {
       assert.equal(conn.session.deadline - START, untilMs === null ? T : untilMs + 1);
     });
   }
+
+  it("ask for two round trips more on a slow link", () => {
+    const server = new Server();
+    const conn = server.connect();
+    server.leases.report(0);
+    server.at(1000).leases.arrived();
+    server.at(9000, 9000).leases.obtain(conn, server.mono);
+    assert.deepEqual(server.leases.report(0), [[0n, 20_500 + 2000]]);
+  });
 
   it("ask for the whole timeout where less could shorten a session that has moved", () => {
     const server = new Server();
