@@ -43,7 +43,7 @@ export class Expiry {
 
   /** When {@link run} is due; null when never. */
   get deadline(): Millis | null {
-    const { tracker, local, idle, leases: { silenceAt } } = this.#state;
+    const { tracker, local, idle, lapsed: { silenceAt } } = this.#state;
     const connections = earlier(idle.deadline, silenceAt === Infinity ? null : silenceAt);
     const next = earlier(earlier(tracker?.deadline, local?.deadline), connections);
     return this.#graceEnd ?? this.#nextSlice ?? next;
@@ -67,7 +67,7 @@ export class Expiry {
     this.#graceEnd = null;
     this.#graces = 0;
     if (this.#nextSlice !== null && state.mono < this.#nextSlice) return;
-    for (const conn of state.leases.silentHolders()) this.#connections.push(conn);
+    for (const conn of state.lapsed.silent()) this.#connections.push(conn);
     for (const session of state.tracker?.expire(state.mono) ?? []) this.#sessions.push(session);
     const work = this.#endSessions();
     this.#sessionsExpired.add(this.#locals.expire());

@@ -102,6 +102,7 @@ export class Handshake {
     if (!conn.isLocal) {
       conn.session = state.tracker?.get(conn.sessionId) ?? null;
       state.leases.begin(conn);
+      state.lapsed.watch(conn);
     }
     state.idle.touch(conn, state.mono, conn.timeoutMs);
     state.flow.goOn(conn);

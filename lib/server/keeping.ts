@@ -94,7 +94,7 @@ export class Keeping {
       if (!conn.isOpen) continue;
       const endAfter = (ms: Millis): Millis =>
         Math.min(state.mono + maxMs, keptUntil(conn, heardAt, state.mono, ms));
-      const until = Math.min(endAfter(LISTENING_MS), state.leases.closesAt(conn));
+      const until = Math.min(endAfter(LISTENING_MS), state.lapsed.closesAt(conn));
       const reason = this.#whyNotKept(conn) ?? (until <= state.mono ? "timeout" : null);
       if (reason === null) {
         conn.state = "kept";

@@ -2,7 +2,7 @@
 // (quorum.md 7.16). A client believes that it has its session, and so its locks, for two thirds of
 // its timeout after the last bytes that it got. So a holder gets bytes only while its session is
 // certain to last that long: it has a *lease*. Without one its replies wait (outbox.ts), and it gives
-// up by itself even if no close reaches it.
+// up by itself even if no close reaches it. lapsed_holders.ts closes those that would wait in vain.
 //
 // Two servers could end the session sooner:
 //
@@ -15,24 +15,17 @@
 import { assert, present } from "../base/assert.ts";
 import { Deque } from "../base/deque.ts";
 import type { SessionId } from "../base/ids.ts";
-import { Rarely } from "../base/rarely.ts";
-import type { Millis, Trace } from "../ports.ts";
+import type { Millis } from "../ports.ts";
 import type { Connection, Lease } from "./connection.ts";
 import type { Backend } from "./request.ts";
 import type { SessionTracker } from "./sessions.ts";
 
 /** A client gives up when its server is silent for this share of its session's timeout. */
 export const PATIENCE_SHARE = 2 / 3;
-/**
- * A holder is closed when nothing is proved for this share of its timeout. Its last reported ping
- * may be a third older, so its session is still alive. A leader's pause of a third, and the half
- * tick between two reports, are together less.
- */
-const UNPROVED_SHARE = 5 / 8;
 /** A silent holder is closed this share of its timeout before its session can expire. */
-const WARNING_SHARE = 1 / 8;
+export const WARNING_SHARE = 1 / 8;
 /** A client that would be closed if it were a holder is looked at again after this share. */
-const LOOK_SHARE = WARNING_SHARE / 2;
+export const LOOK_SHARE = WARNING_SHARE / 2;
 /** A holder's session of fewer ticks is reported when it is used, but only so often in its timeout. */
 const [SHORT_TICKS, EARLY_REPORTS_MAX] = [3, 16];
 
@@ -50,10 +43,8 @@ export interface LeaseDeps {
   readonly tracker: SessionTracker | null;
   readonly connections: ReadonlySet<Connection>;
   readonly options: { readonly tickTimeMs: Millis };
-  readonly note: Trace["note"];
   /** Monotonic time of the turn. */
   readonly mono: Millis;
-  close(conn: Connection): void;
 }
 
 export class Leases {
@@ -69,18 +60,15 @@ export class Leases {
   #receiptMs: Millis = 0;
   #wantsRenewal = false;
   #nextEarlyAt: Millis = -Infinity;
-  /** See `Backend.provedAt`. What an earlier role has proved stays true. */
   #provedAt: Millis = -Infinity;
-  readonly #createdAt: Millis;
-  #roleBeganAt: Millis;
-  #tickAt: Millis = Infinity;
-  readonly #departures = new Rarely(60_000);
-  /** When {@link silentHolders} is due. */
-  silenceAt: Millis = Infinity;
 
   constructor(state: LeaseDeps) {
     this.#state = state;
-    this.#createdAt = this.#roleBeganAt = state.mono;
+  }
+
+  /** See `Backend.provedAt`. What an earlier role has proved stays true. */
+  get provedAt(): Millis {
+    return this.#provedAt;
   }
 
   /** The client has asked for a session. The leader counts it from now, or from later. */
@@ -95,8 +83,6 @@ export class Leases {
     lease.applies = true;
     lease.countedUntil = lease.usedAt + conn.timeoutMs;
     this.used(conn);
-    this.#tickAt = Math.min(this.#tickAt, this.closesAt(conn));
-    this.silenceAt = Math.min(this.silenceAt, warningOf(conn));
   }
 
   /** A holder stays one while it is closed, although the end of its session deletes its ephemerals. */
@@ -115,16 +101,16 @@ export class Leases {
 
   /** Whether the client may get bytes now. The tree is asked last, because a lookup is slow. */
   covers(conn: Connection, now: Millis): boolean {
-    return (this.#isProved(conn, now) && isCounted(conn, now)) || !this.#isHolder(conn);
+    return (this.isProved(conn, now) && isCounted(conn, now)) || !this.isHolder(conn);
   }
 
   /** Like {@link covers}, for bytes that are due. It also asks for what they need. */
   obtain(conn: Connection, now: Millis): boolean {
     // The client's next ping needs a round trip for a PING, and one for its receipt.
     const until = neededUntil(conn, now + 2 * this.#receiptMs);
-    const isProved = this.#isProved(conn, now);
+    const isProved = this.isProved(conn, now);
     const isShort = !isCounted(conn, now) || expiryOf(conn) < until;
-    if ((isProved && !isShort) || !this.#isHolder(conn)) return true;
+    if ((isProved && !isShort) || !this.isHolder(conn)) return true;
     const isAlive = conn.isOpen && !isSilent(conn, now);
     if (isAlive && isShort) this.#extend(conn, until, now);
     if (isProved && isCounted(conn, now)) return true;
@@ -149,11 +135,12 @@ export class Leases {
     this.#include(conn);
   }
 
-  #isProved({ timeoutMs }: Connection, now: Millis): boolean {
+  /** Whether no later leader can end the session while bytes of this time are believed. */
+  isProved({ timeoutMs }: Connection, now: Millis): boolean {
     return now + PATIENCE_SHARE * timeoutMs <= this.#provedAt + timeoutMs;
   }
 
-  #isHolder(conn: Connection): boolean {
+  isHolder(conn: Connection): boolean {
     return conn.lease.applies && (!conn.isOpen || this.#hasEphemeral(conn));
   }
 
@@ -174,7 +161,7 @@ export class Leases {
     // If the report of a short session waited half a tick, a pause of the leader could hold up its
     // next ping for longer than its client waits.
     if (conn.timeoutMs >= SHORT_TICKS * options.tickTimeMs || mono < this.#nextEarlyAt) return;
-    if (!this.#isHolder(conn)) return;
+    if (!this.isHolder(conn)) return;
     this.#nextEarlyAt = mono + conn.timeoutMs / EARLY_REPORTS_MAX;
     this.#wantsRenewal = true;
   }
@@ -203,32 +190,27 @@ export class Leases {
   /**
    * The oldest report that was not known to have arrived has reached the leader. If that was after
    * a session's time had run out, the leader may have ignored it, and may be ending that session.
-   * Only a reconnect tells a holder the truth then. An open write may still make a client one, but
-   * a later write of such a session would be refused.
+   * Returns the holders to which that applies. An open write may still make a client one, but a
+   * later write of such a session would be refused.
    */
-  arrived(): void {
-    const state = this.#state;
+  arrived(): Connection[] {
+    const { mono } = this.#state;
     const { sentAt, conns, untils } = present(this.#reports.shift(), "the report of a receipt");
-    this.#receiptMs = state.mono - sentAt;
-    let closed = 0;
+    this.#receiptMs = mono - sentAt;
+    const late: Connection[] = [];
     for (const [i, conn] of conns.entries()) {
-      const isLate = state.mono >= conn.lease.countedUntil;
-      if (isLate && conn.isOpen && this.#isHolder(conn)) {
-        state.close(conn);
-        closed += 1;
-      } else if (!isLate || (conn.isOpen && !conn.isWaiting)) {
-        leaseOf(conn).countedUntil = untils[i];
-      }
+      const isLate = mono >= conn.lease.countedUntil;
+      if (isLate && conn.isOpen && this.isHolder(conn)) late.push(conn);
+      else if (!isLate || (conn.isOpen && !conn.isWaiting)) leaseOf(conn).countedUntil = untils[i];
     }
-    if (closed > 0) this.#warn("closing clients whose sessions were reported too late", { closed });
     this.renewals += 1;
+    return late;
   }
 
   /** The next leader has given every session its timeout, and has had none of our reports. */
   roleChanged(): void {
-    const { connections, tracker, mono } = this.#state;
+    const { connections, tracker } = this.#state;
     const arrived = this.#arrivedCount;
-    this.#roleBeganAt = mono;
     this.#receiptMs = 0;
     this.#unreported = [];
     this.#reports.clear();
@@ -252,91 +234,6 @@ export class Leases {
     leaseOf(conn).reportedIn = this.#nextReport;
     this.#unreported.push(conn);
   }
-
-  // ---- holders that would wait in vain ------------------------------------------------------------
-
-  /** When {@link tick} is due; null when never. */
-  get deadline(): Millis | null {
-    return this.#tickAt === Infinity ? null : this.#tickAt;
-  }
-
-  /**
-   * Until when this client can wait for a proof, and still has time to move with its session.
-   * Proofs come every half tick, and a new role needs time for its first.
-   */
-  closesAt({ lease, timeoutMs }: Connection): Millis {
-    if (!lease.applies) return Infinity;
-    const since = Math.max(this.#provedAt, this.#createdAt);
-    const earliest = Math.max(since, this.#roleBeganAt) + this.#state.options.tickTimeMs;
-    return Math.max(since + UNPROVED_SHARE * timeoutMs, earliest);
-  }
-
-  /**
-   * Closes holders while their sessions are alive, so that they can move. It also tells those that
-   * do not notice a silent server while they send, as kazoo does not.
-   */
-  tick(): void {
-    const state = this.#state;
-    const { mono } = state;
-    if (mono < this.#tickAt) return;
-    this.look(mono);
-    let closed = 0;
-    this.#tickAt = Infinity;
-    for (const conn of state.connections) {
-      if (!conn.isOpen || !conn.lease.applies) continue;
-      const at = this.closesAt(conn);
-      if (at <= mono && this.#hasEphemeral(conn)) {
-        state.close(conn);
-        closed += 1;
-      } else {
-        this.#tickAt = Math.min(this.#tickAt, at > mono ? at : mono + LOOK_SHARE * conn.timeoutMs);
-      }
-    }
-    if (closed > 0) this.#warn("closing clients, because their sessions may expire", { closed });
-  }
-
-  /** The client has closed its connection. At a member that lags, holders give up before 5/8. */
-  left(conn: Connection): void {
-    const { mono } = this.#state;
-    const hasWaited = conn.out !== null && !this.#isProved(conn, mono);
-    if (!hasWaited || !this.#isHolder(conn)) return;
-    const times = this.#departures.happened("", mono);
-    const text = "clients with ephemerals give up, because their replies wait for a quorum";
-    if (times > 0) this.#warn(text, { times });
-  }
-
-  #warn(text: string, count: Record<string, number>): void {
-    const { mono, note, tracker } = this.#state;
-    note("warn", "server", text, {
-      ...count,
-      unheardMs: Math.round(mono - Math.max(this.#provedAt, this.#createdAt)),
-      hint: tracker === null
-        ? "check the leader, and the network between it and this server"
-        : "check the followers, and the network between them and this leader",
-    });
-  }
-
-  /**
-   * The holders whose sessions are about to expire. If only its own packets are lost, kazoo learns
-   * that from nothing but a reset.
-   */
-  silentHolders(): Connection[] {
-    const { connections, mono, note } = this.#state;
-    if (mono < this.silenceAt) return [];
-    const silent: Connection[] = [];
-    this.silenceAt = Infinity;
-    for (const conn of connections) {
-      if (!conn.isOpen || !conn.lease.applies) continue;
-      const at = warningOf(conn);
-      // Many clients share one look, which may take half of their warning time.
-      const nextLook = Math.max(at, mono + LOOK_SHARE * conn.timeoutMs);
-      if (at <= mono && this.#hasEphemeral(conn)) silent.push(conn);
-      else this.silenceAt = Math.min(this.silenceAt, nextLook);
-    }
-    const text = "closing silent clients, because their ephemerals are about to expire";
-    if (silent.length > 0) note("info", "server", text, { closed: silent.length });
-    return silent;
-  }
 }
 
 /** Every library that is alive sends something within its patience, or gives up. */
@@ -358,11 +255,8 @@ function neededUntil({ lease, timeoutMs }: Connection, now: Millis): Millis {
 }
 
 /** When the session expires at the earliest, if all reports arrive. */
-const expiryOf = ({ session, lease, timeoutMs }: Connection): Millis =>
+export const expiryOf = ({ session, lease, timeoutMs }: Connection): Millis =>
   session?.deadline ?? Math.max(lease.countedUntil, lease.usedAt + timeoutMs);
-
-/** When a client must be told that it is not heard. */
-const warningOf = (conn: Connection): Millis => expiryOf(conn) - WARNING_SHARE * conn.timeoutMs;
 
 /** The fields that other files can only read. */
 const leaseOf = (conn: Connection): Lease => conn.lease;

@@ -84,6 +84,7 @@ export class LocalSessions {
     conn.session = state.tracker?.track(sessionId, timeoutMs, state.mono) ?? null;
     if (conn.session !== null) conn.session.owner = LOCAL;
     state.leases.begin(conn);
+    state.lapsed.watch(conn);
     state.note("info", "server", "a local session becomes a global one", { id: hex(sessionId) });
     const body = new Output(4);
     body.int(timeoutMs);

@@ -194,7 +194,7 @@ export class Server {
     if (conn.state === "closed") return;
     if (conn.isOpen) {
       this.#drops.add(1); // the client left without closing its session
-      this.#state.leases.left(conn);
+      this.#state.lapsed.left(conn);
       this.#state.forget(conn);
     }
     conn.state = "closed";
@@ -280,7 +280,7 @@ export class Server {
     state.readClock();
     if (this.#keeping !== null) return this.#keeping.expire();
     state.flow.tick();
-    state.leases.tick();
+    state.lapsed.tick();
     this.#expiry.run();
     state.sharedLists.dropUnused();
     state.accounting.tick();
@@ -305,11 +305,11 @@ export class Server {
   /** Monotonic ms when {@link tick} is due; null when never. */
   get deadline(): number | null {
     if (this.#keeping !== null) return this.#keeping.deadline;
-    const { counterWarnings, flow, leases, mono, sharedLists, surveys, tree } = this.#state;
+    const { counterWarnings, flow, lapsed, mono, sharedLists, surveys, tree } = this.#state;
     const sweep = tree.watches.needsSweep ? Math.max(mono, this.#nextSweep) : null;
     const memory = earlier(earlier(flow.deadline, sharedLists.deadline), sweep);
     const removals = earlier(
-      earlier(this.#expiry.deadline, leases.deadline),
+      earlier(this.#expiry.deadline, lapsed.deadline),
       this.#reaper?.deadline,
     );
     return earlier(earlier(removals, memory), earlier(surveys.deadline, counterWarnings.deadline));
@@ -325,7 +325,7 @@ export class Server {
   /** Learners: the leader has got the oldest result of {@link touched} that was in doubt. */
   reportArrived(): void {
     this.#state.readClock();
-    this.#state.leases.arrived();
+    this.#state.lapsed.reportedLate(this.#state.leases.arrived());
   }
 
   /**
@@ -390,7 +390,7 @@ export class Server {
     state.tracker = tracker;
     state.resumedAt = state.mono;
     this.#reaper = reaperOf(state);
-    for (const part of [this.#intake, this.#handshake, this.#expiry, state.leases]) {
+    for (const part of [this.#intake, this.#handshake, this.#expiry, state.leases, state.lapsed]) {
       part.roleChanged();
     }
     return null;

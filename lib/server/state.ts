@@ -17,6 +17,7 @@ import { ClientRoom } from "./client_room.ts";
 import type { Connection } from "./connection.ts";
 import { CounterWarnings } from "./counter_warnings.ts";
 import { FlowControl, type FlowHandler } from "./flow.ts";
+import { LapsedHolders } from "./lapsed_holders.ts";
 import { Leases } from "./leases.ts";
 import { type Limits, WIDE_LIMITS } from "./limits.ts";
 import { LongLists } from "./long_lists.ts";
@@ -99,6 +100,7 @@ export class ServerState {
   readonly estimate: ReadEstimate;
   readonly flow: FlowControl;
   readonly leases: Leases;
+  readonly lapsed: LapsedHolders;
   readonly moves: Moves = new Moves(this);
   readonly outbox: Outbox;
   readonly slow: SlowRequests;
@@ -152,6 +154,7 @@ export class ServerState {
     this.surveys = new Surveys(this);
     this.flow = new FlowControl(this, handler);
     this.leases = new Leases(this);
+    this.lapsed = new LapsedHolders(this);
     this.outbox = new Outbox(this);
   }
 

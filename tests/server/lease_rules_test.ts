@@ -3,6 +3,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { Lease } from "../../lib/server/connection.ts";
+import { LapsedHolders } from "../../lib/server/lapsed_holders.ts";
 import { Leases } from "../../lib/server/leases.ts";
 import { SessionTracker } from "../../lib/server/sessions.ts";
 
@@ -20,6 +21,7 @@ class Server {
   backend = { provedAt: () => this.provedAt };
   tree = { ephemeralCountOf: (id) => [...this.connections][Number(id)].ephemerals };
   leases = new Leases(this);
+  lapsed = new LapsedHolders(this);
 
   constructor(facts = {}) {
     Object.assign(this, facts);
@@ -43,6 +45,7 @@ class Server {
     this.connections.add(conn);
     this.leases.asked(conn);
     if (!conn.isLocal) this.leases.begin(conn);
+    this.lapsed.watch(conn);
     Object.assign(conn.lease, lease);
     return Object.assign(conn, later);
   }
@@ -111,10 +114,10 @@ describe("a lease", () => {
   it("is not needed in a role that proves nothing", () => {
     const server = new Server({ backend: {} });
     const conn = server.connect();
-    server.at(9 * T).leases.tick();
+    server.at(9 * T).lapsed.tick();
     assert.deepEqual(server.closed, []);
     assert.deepEqual([server.leases.covers(conn, 9 * START), server.leases.renewals], [true, 0]);
-    assert.deepEqual([server.leases.closesAt(conn), server.leases.deadline], [Infinity, null]);
+    assert.deepEqual([server.lapsed.closesAt(conn), server.lapsed.deadline], [Infinity, null]);
   });
 });
 
@@ -165,7 +168,7 @@ describe("a report", () => {
       const server = new Server();
       const conn = server.connect(facts);
       server.at(9000).leases.report(0);
-      server.at(ms).leases.arrived();
+      server.lapsed.reportedLate(server.at(ms).leases.arrived());
       assert.deepEqual([conn.lease.countedUntil, server.closed], [START + T + gainedMs, closed]);
       assert.equal(server.notes.length, closed.length);
     });
@@ -301,7 +304,7 @@ describe("a holder without a proof is closed", () => {
     [
       "at the earliest a tick after the start of a role",
       T,
-      (s) => s.at(14_000).leases.roleChanged(),
+      (s) => s.at(14_000).lapsed.roleChanged(),
       16_000,
     ],
   ];
@@ -310,11 +313,11 @@ describe("a holder without a proof is closed", () => {
       const server = new Server({ provedAt });
       const conn = server.connect({ timeoutMs });
       happen(server);
-      server.at(ms - 1).leases.tick();
-      const times = [server.leases.closesAt(conn), server.leases.deadline];
+      server.at(ms - 1).lapsed.tick();
+      const times = [server.lapsed.closesAt(conn), server.lapsed.deadline];
       assert.deepEqual([times, server.closed], [[START + ms, START + ms], []]);
-      server.at(ms).leases.tick();
-      assert.deepEqual([server.closed, server.leases.deadline], [[timeoutMs], null]);
+      server.at(ms).lapsed.tick();
+      assert.deepEqual([server.closed, server.lapsed.deadline], [[timeoutMs], null]);
     });
   }
 
@@ -323,10 +326,10 @@ describe("a holder without a proof is closed", () => {
     for (const timeoutMs of [T, 8000, 16_000, 8000, 2 * T]) server.connect({ timeoutMs });
     server.connect({ timeoutMs: 4000, isLocal: true });
     server.connect({ timeoutMs: 4000 }, { isOpen: false });
-    server.at(2600, 100).leases.tick();
-    assert.deepEqual([server.notes, server.leases.deadline], [[], START + 5100]);
-    server.at(5100).leases.tick();
-    assert.deepEqual([server.closed, server.leases.deadline], [[8000, 8000], START + 10_100]);
+    server.at(2600, 100).lapsed.tick();
+    assert.deepEqual([server.notes, server.lapsed.deadline], [[], START + 5100]);
+    server.at(5100).lapsed.tick();
+    assert.deepEqual([server.closed, server.lapsed.deadline], [[8000, 8000], START + 10_100]);
     const [{ hint: _, ...line }] = server.notes;
     assert.deepEqual(line, { level: "warn", area: "server", closed: 2, unheardMs: 5000 });
   });
@@ -334,10 +337,10 @@ describe("a holder without a proof is closed", () => {
   it("within a sixteenth of its timeout if it becomes one only then", () => {
     const server = new Server();
     const conn = server.connect({ ephemerals: 0 });
-    server.at(T).leases.tick();
-    assert.deepEqual([server.closed, server.leases.deadline], [[], START + T + T / 16]);
+    server.at(T).lapsed.tick();
+    assert.deepEqual([server.closed, server.lapsed.deadline], [[], START + T + T / 16]);
     conn.ephemerals = 1;
-    server.at(T + T / 16).leases.tick();
+    server.at(T + T / 16).lapsed.tick();
     assert.deepEqual(server.closed, [T]);
   });
 
@@ -345,7 +348,7 @@ describe("a holder without a proof is closed", () => {
     const hints = [null, {}].map((tracker) => {
       const server = new Server({ tracker });
       server.connect();
-      server.at(T).leases.tick();
+      server.at(T).lapsed.tick();
       return server.notes[0].hint.split(",")[0];
     });
     assert.deepEqual(hints, ["check the leader", "check the followers"]);
@@ -355,7 +358,7 @@ describe("a holder without a proof is closed", () => {
     const server = new Server();
     server.connect();
     server.mono = server.provedAt = START + T;
-    server.leases.tick();
+    server.lapsed.tick();
     assert.deepEqual(server.closed, []);
   });
 });
@@ -419,8 +422,8 @@ describe("a silent client", () => {
     it(claim, () => {
       const server = new Server();
       const conn = server.connect(facts, later);
-      assert.deepEqual(server.at(ms).leases.silentHolders(), isReset ? [conn] : []);
-      assert.equal(server.leases.silenceAt, START + nextMs);
+      assert.deepEqual(server.at(ms).lapsed.silent(), isReset ? [conn] : []);
+      assert.equal(server.lapsed.silenceAt, START + nextMs);
       assert.deepEqual(server.notes, isReset ? [{ level: "info", area: "server", closed: 1 }] : []);
     });
   }

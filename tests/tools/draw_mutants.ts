@@ -44,7 +44,11 @@ export const AREAS: readonly (readonly [sources: string[], tests: string[]])[] =
     ["undo/taken_items", "undo/one_event", "undo/deletions", "undo/accidents"],
   ],
   [["undo/origin.ts"], ["undo/target"]],
-  [["server/leases.ts"], ["server/lease_rules", "server/leases_test", "peer/client_lease"]],
+  [["server/leases.ts", "server/lapsed_holders.ts"], [
+    "server/lease_rules",
+    "server/leases_test",
+    "peer/client_lease",
+  ]],
   [["server/moves.ts"], ["server/keeping", "peer/moves"]],
   [["zab/leader/leader.ts"], ["zab/leader", "peer/slow_sync", "zab/"]],
   [["zab/leader/proof.ts"], ["zab/leader_test", "peer/client_lease"]],

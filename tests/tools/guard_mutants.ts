@@ -1008,7 +1008,7 @@ export const GUARD_MUTANTS = rows<string>(
   [
     "a receipt counts for a session that the leader is ending",
     "server/leases.ts",
-    "state.mono >= conn.lease.countedUntil",
+    "mono >= conn.lease.countedUntil",
     "false",
     "server/lease_rules",
   ],
@@ -1129,7 +1129,7 @@ export const GUARD_MUTANTS = rows<string>(
   [
     "a server that is cut off keeps its clients until their sessions expire",
     "server/server.ts",
-    "state.leases.tick();",
+    "state.lapsed.tick();",
     "",
     "server/leases",
   ],
