@@ -322,7 +322,10 @@ export class AnswerCheck {
   #isBoundSince(node: Node, at: Millis, involvesLeader: boolean): boolean {
     const since = at - LATELY_TICKS * this.#cluster.tickMs;
     if (involvesLeader) return this.#soundness.isSoundSince(node, since);
-    return this.#soundness.servesSince(node, since);
+    // A new leader that has lost its quorum may be without the lease of its role (quorum.md 7.15).
+    const lacksQuorum = node.roleName === "leading" &&
+      !this.#soundness.isSoundSince(node, this.#now);
+    return !lacksQuorum && this.#soundness.servesSince(node, since);
   }
 
   /** That time, or when the holder spoke again if it had been silent for too long by then. */
