@@ -108,7 +108,7 @@ export class Move {
 
 /** For how long the client's session is certain to last. Only leases.ts writes these. */
 export class Lease {
-  /** Another server, or the passing of time, can end its session. With an ephemeral it needs a lease. */
+  /** Its session is not a local one, so it needs a lease whenever it has an ephemeral. */
   applies = false;
   /** Its last sign of life. */
   usedAt = 0;

@@ -135,7 +135,7 @@ export class Leases {
     this.#include(conn);
   }
 
-  /** Whether no later leader can end the session while bytes of this time are believed. */
+  /** True: if the client gets bytes now, it gives up before any later leader can end its session. */
   isProved({ timeoutMs }: Connection, now: Millis): boolean {
     return now + PATIENCE_SHARE * timeoutMs <= this.#provedAt + timeoutMs;
   }
@@ -190,8 +190,9 @@ export class Leases {
   /**
    * The oldest report that was not known to have arrived has reached the leader. If that was after
    * a session's time had run out, the leader may have ignored it, and may be ending that session.
-   * Returns the holders to which that applies. An open write may still make a client one, but a
-   * later write of such a session would be refused.
+   * Returns the holders whose receipts are that late. For other clients a late receipt counts only
+   * if they have no open request, because an open one may still create an ephemeral. The leader
+   * refuses all later writes of a session that it is ending.
    */
   arrived(): Connection[] {
     const { mono } = this.#state;
@@ -236,18 +237,18 @@ export class Leases {
   }
 }
 
-/** Every library that is alive sends something within its patience, or gives up. */
+/** The client has sent nothing for two thirds of its timeout, so it may be dead. */
 export const isSilent = ({ lease, timeoutMs }: Connection, now: Millis): boolean =>
   now > lease.usedAt + PATIENCE_SHARE * timeoutMs;
 
-/** Whether the leader counts the session for as long as bytes of this time are believed. */
+/** True: if the client gets bytes now, it gives up before the present leader can end its session. */
 const isCounted = ({ session, lease, timeoutMs }: Connection, now: Millis): boolean =>
   now + PATIENCE_SHARE * timeoutMs <= (session?.deadline ?? lease.countedUntil);
 
 /**
- * Until when bytes of this time need the session. Some libraries ping only after their patience
- * without any traffic, and must not be closed as silent before that. The upper bound keeps a dead
- * holder's lock for at most a third of its timeout longer.
+ * Until when the session must last if its client gets bytes now. Some libraries ping only after two
+ * thirds of the timeout without any traffic, and must not be closed as silent before that. The
+ * upper bound keeps a dead holder's lock for at most a third of its timeout longer.
  */
 function neededUntil({ lease, timeoutMs }: Connection, now: Millis): Millis {
   const untilPinged = now + (PATIENCE_SHARE + WARNING_SHARE + LOOK_SHARE) * timeoutMs;
