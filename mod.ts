@@ -32,12 +32,12 @@ export {
   type TestbedSession,
   type TestbedState,
 } from "./lib/testbed/embed.ts";
-export type { RoleName } from "./lib/server/request.ts";
+export type { RoleName } from "./lib/server/requests/request.ts";
 export type { Level, Trace } from "./lib/ports.ts";
-export * from "./lib/wiring/client.ts";
+export * from "./lib/host/wiring/client.ts";
 export type { Epoch, Sid } from "./lib/base/ids.ts";
-export { Input } from "./lib/codec/input.ts";
-export { Output } from "./lib/codec/output.ts";
+export { Input } from "./lib/codec/bytes/input.ts";
+export { Output } from "./lib/codec/bytes/output.ts";
 export type {
   Codec,
   Field,
@@ -46,30 +46,30 @@ export type {
   Shape,
   Tag,
   VectorType,
-} from "./lib/codec/shape.ts";
-export type { Span } from "./lib/codec/dissect.ts";
-export type { Json } from "./lib/codec/json.ts";
+} from "./lib/codec/bytes/shape.ts";
+export type { Span } from "./lib/codec/bytes/dissect.ts";
+export type { Json } from "./lib/codec/bytes/json.ts";
 /** The records that others are made of: Stat, ACL and Id. */
-export * as data from "./lib/records/data.ts";
+export * as data from "./lib/codec/records/data.ts";
 /** The records of the client port. */
-export * as client from "./lib/records/client.ts";
+export * as client from "./lib/codec/records/client.ts";
 /** The records of the quorum port. */
-export * as quorum from "./lib/records/quorum.ts";
+export * as quorum from "./lib/codec/records/quorum.ts";
 /** The records of the election port. */
-export * as election from "./lib/records/election.ts";
+export * as election from "./lib/codec/records/election.ts";
 /** The records of transactions, as they are logged and proposed. */
-export * as txn from "./lib/records/txn.ts";
+export * as txn from "./lib/codec/records/txn.ts";
 /** The records of logs and snapshots. */
-export * as disk from "./lib/records/disk.ts";
+export * as disk from "./lib/codec/records/disk.ts";
 // The records that messages and txns name.
 export type {
   ConnectRequest,
   ConnectResponse,
   ReplyHeader,
   RequestHeader,
-} from "./lib/records/client.ts";
-export type { AclEntry, SnapshotNode, SnapshotSession } from "./lib/records/disk.ts";
-export type { Notification } from "./lib/records/election.ts";
+} from "./lib/codec/records/client.ts";
+export type { AclEntry, SnapshotNode, SnapshotSession } from "./lib/codec/records/disk.ts";
+export type { Notification } from "./lib/codec/records/election.ts";
 export type {
   ForwardedHeader,
   LearnerInfo,
@@ -78,7 +78,7 @@ export type {
   RevalidateReply,
   RevalidateRequest,
   SessionTouch,
-} from "./lib/records/quorum.ts";
+} from "./lib/codec/records/quorum.ts";
 export type {
   CheckVersionTxn,
   CreateContainerTxn,
@@ -91,11 +91,11 @@ export type {
   SetDataTxn,
   TxnDigest,
   TxnHeader,
-} from "./lib/records/txn.ts";
-export type { StatPersisted } from "./lib/records/data.ts";
-export { OpCode, opName, packetName, PacketType } from "./lib/txn/opcodes.ts";
-export type { Txn, TxnBody, TxnPart } from "./lib/txn/txn.ts";
-export { decodeTxn, makeTxn } from "./lib/wire/edits.ts";
+} from "./lib/codec/records/txn.ts";
+export type { StatPersisted } from "./lib/codec/records/data.ts";
+export { OpCode, opName, packetName, PacketType } from "./lib/codec/txn/opcodes.ts";
+export type { Txn, TxnBody, TxnPart } from "./lib/codec/txn/txn.ts";
+export { decodeTxn, makeTxn } from "./lib/codec/wire/edits.ts";
 export {
   type BadMessage,
   clientCodec,
@@ -107,8 +107,8 @@ export {
   type PortCodec,
   quorumCodec,
   type QuorumMessage,
-} from "./lib/wire/port_codecs.ts";
-export { dissectMessage, encodeMessage, type Message } from "./lib/wire/message.ts";
+} from "./lib/codec/wire/port_codecs.ts";
+export { dissectMessage, encodeMessage, type Message } from "./lib/codec/wire/message.ts";
 export {
   decodeConnectRequest,
   decodeConnectResponse,
@@ -117,22 +117,22 @@ export {
   decodePacket,
   decodeReply,
   decodeRequest,
-} from "./lib/wire/message.ts";
+} from "./lib/codec/wire/message.ts";
 export type {
   Body,
   ReplyFrame,
   RequestBody,
   RequestFrame,
   ResponseBody,
-} from "./lib/wire/client.ts";
-export type { Multi, MultiRequest, MultiResponse } from "./lib/wire/multi.ts";
-export type { Greeting, NotificationForm } from "./lib/wire/election.ts";
-export { ServerState } from "./lib/zab/election/election.ts";
-export type { LearnerInfoSize, Payload, Side } from "./lib/wire/payloads.ts";
-export { PacketReader, type SnapshotPart } from "./lib/wire/learner.ts";
-export { FrameSplitter } from "./lib/wire/frames.ts";
-export { decodeCapture } from "./lib/capture/iterate.ts";
-export type { DecoderOptions, KnownEnds } from "./lib/capture/decoder.ts";
+} from "./lib/codec/wire/client.ts";
+export type { Multi, MultiRequest, MultiResponse } from "./lib/codec/wire/multi.ts";
+export type { Greeting, NotificationForm } from "./lib/codec/wire/election.ts";
+export { ServerState } from "./lib/server/zab/election/election.ts";
+export type { LearnerInfoSize, Payload, Side } from "./lib/codec/wire/payloads.ts";
+export { PacketReader, type SnapshotPart } from "./lib/codec/wire/learner.ts";
+export { FrameSplitter } from "./lib/codec/wire/frames.ts";
+export { decodeCapture } from "./lib/tools/capture/iterate.ts";
+export type { DecoderOptions, KnownEnds } from "./lib/tools/capture/decoder.ts";
 export type {
   CaptureFacts,
   ConnectionIncident,
@@ -155,11 +155,16 @@ export type {
   TlsIncident,
   WriteHop,
   WriteIncident,
-} from "./lib/capture/message.ts";
-export type { HostRow, HostTable, HostTimeout, HostTraffic } from "./lib/capture/host_rows.ts";
-export { PROTOCOLS } from "./lib/capture/message.ts";
-export type { Skipped } from "./lib/capture/packets/link.ts";
-export { jsonOf, spansOf } from "./lib/capture/output/fields.ts";
-export { hideSecrets } from "./lib/capture/output/secrets.ts";
-export type { Criteria } from "./lib/capture/output/criteria.ts";
-export { Filter } from "./lib/capture/output/filter.ts";
+} from "./lib/tools/capture/message.ts";
+export type {
+  HostRow,
+  HostTable,
+  HostTimeout,
+  HostTraffic,
+} from "./lib/tools/capture/host_rows.ts";
+export { PROTOCOLS } from "./lib/tools/capture/message.ts";
+export type { Skipped } from "./lib/tools/capture/packets/link.ts";
+export { jsonOf, spansOf } from "./lib/tools/capture/output/fields.ts";
+export { hideSecrets } from "./lib/tools/capture/output/secrets.ts";
+export type { Criteria } from "./lib/tools/capture/output/criteria.ts";
+export { Filter } from "./lib/tools/capture/output/filter.ts";

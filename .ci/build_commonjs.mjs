@@ -8,7 +8,7 @@ import { dirname, join } from "node:path";
 const OWN_IMPORT = /((?:from |import |import\()"\.{1,2}\/[^"]*)\.js"/g;
 
 const PRELUDE = [
-  // lib/launch/paths.ts finds the package's files from the place of the ES module.
+  // lib/host/paths.ts finds the package's files from the place of the ES module.
   'const moduleUrl = require("node:url").pathToFileURL(__filename.replace(/cjs$/, "js")).href;',
   // Jest runs code in a context of its own, where the errors of Node's modules are not Errors.
   "const AnyError = { [Symbol.hasInstance]: (value) =>",

@@ -18,7 +18,7 @@ const [, , codeFolder] = process.argv;
 const OUT = codeFolder ?? join(ROOT, "dist");
 const { env } = process;
 /** What programs import, without the ending. */
-const ENTRIES = ["mod", "lib/wiring/client", "lib/wiring/conform"];
+const ENTRIES = ["mod", "lib/host/wiring/client", "lib/host/wiring/conform"];
 
 /** npm sets this variable while it installs the dependencies of a package that it cloned with git. */
 const isGitInstall = env._PACOTE_NO_PREPARE_ !== undefined;
@@ -69,7 +69,7 @@ async function buildCode(plugins = []) {
     ],
     outdir: OUT,
     outbase: ".",
-    // lib/launch/paths.ts expects its chunk two folders below the root.
+    // lib/host/paths.ts expects its chunk two folders below the root.
     chunkNames: "lib/cli/[name]-[hash]",
     bundle: true,
     splitting: true,
@@ -81,17 +81,23 @@ async function buildCode(plugins = []) {
     plugins,
   });
   copyFileSync(join(ROOT, "lib/cli/zkpeer.mjs"), join(OUT, "lib/cli/zkpeer.mjs"));
-  cpSync(join(ROOT, "lib/wireshark/lua"), join(OUT, "lib/wireshark/lua"), { recursive: true });
-  // `zkpeer conform client` starts these programs.
-  cpSync(join(ROOT, "lib/conform/client/programs"), join(OUT, "lib/conform/client/programs"), {
+  cpSync(join(ROOT, "lib/tools/wireshark/lua"), join(OUT, "lib/tools/wireshark/lua"), {
     recursive: true,
-    filter: (path) => !path.endsWith(".ts"),
   });
+  // `zkpeer conform client` starts these programs.
+  cpSync(
+    join(ROOT, "lib/tools/conform/client/programs"),
+    join(OUT, "lib/tools/conform/client/programs"),
+    {
+      recursive: true,
+      filter: (path) => !path.endsWith(".ts"),
+    },
+  );
   copyFileSync(join(dirname(require.resolve("zod")), "LICENSE"), join(OUT, "zod.LICENSE"));
   const lossless = join(dirname(require.resolve("lossless-json")), "../..");
   copyFileSync(join(lossless, "LICENSE.md"), join(OUT, "lossless-json.LICENSE"));
   copyFileSync(join(dirname(require.resolve("pako")), "../LICENSE"), join(OUT, "pako.LICENSE"));
-  // lib/wiring/chart_library.ts reads these.
+  // lib/host/wiring/chart_library.ts reads these.
   for (const file of ["LICENSE", "dist/uPlot.iife.min.js", "dist/uPlot.min.css"]) {
     cpSync(require.resolve(`uplot/${file}`), join(OUT, "uplot", file));
   }

@@ -4,14 +4,14 @@
 
 import { Buffer } from "node:buffer";
 import process from "node:process";
-import { Input } from "../lib/codec/input.ts";
-import { Output } from "../lib/codec/output.ts";
-import { type Codec, type FieldType, isShape, isVector } from "../lib/codec/shape.ts";
-import { CreateRequestCodec, GetDataResponseCodec } from "../lib/records/client.ts";
-import { NotificationCodec } from "../lib/records/election.ts";
-import { QuorumPacketCodec } from "../lib/records/quorum.ts";
-import { TxnHeaderCodec } from "../lib/records/txn.ts";
-import { PacketReader } from "../lib/wire/learner.ts";
+import { Input } from "../lib/codec/bytes/input.ts";
+import { Output } from "../lib/codec/bytes/output.ts";
+import { type Codec, type FieldType, isShape, isVector } from "../lib/codec/bytes/shape.ts";
+import { CreateRequestCodec, GetDataResponseCodec } from "../lib/codec/records/client.ts";
+import { NotificationCodec } from "../lib/codec/records/election.ts";
+import { QuorumPacketCodec } from "../lib/codec/records/quorum.ts";
+import { TxnHeaderCodec } from "../lib/codec/records/txn.ts";
+import { PacketReader } from "../lib/codec/wire/learner.ts";
 import { besideJute } from "./codec/beside_jute.ts";
 import { acl, notification, stat } from "./codec/messages.ts";
 import { optionsOf } from "./support/options.ts";

@@ -11,12 +11,12 @@ import { closeSync, mkdtempSync, openSync, readSync, rmSync, statSync, writeSync
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import process from "node:process";
-import { Output } from "../lib/codec/output.ts";
-import { Decoder } from "../lib/capture/decoder.ts";
-import { Summary } from "../lib/capture/output/summary.ts";
-import { TcpWriter, writePcapHeader, writePcapPacket } from "../lib/capture/packets/write.ts";
+import { Output } from "../lib/codec/bytes/output.ts";
+import { Decoder } from "../lib/tools/capture/decoder.ts";
+import { Summary } from "../lib/tools/capture/output/summary.ts";
+import { TcpWriter, writePcapHeader, writePcapPacket } from "../lib/tools/capture/packets/write.ts";
 import type { Address } from "../lib/ports.ts";
-import { OpCode, PacketType, Xid } from "../lib/txn/opcodes.ts";
+import { OpCode, PacketType, Xid } from "../lib/codec/txn/opcodes.ts";
 import { countOf, optionsOf } from "./support/options.ts";
 
 const CLIENTS = 64;

@@ -2,7 +2,7 @@
 // after another, because each may need most of the machine. A part is printed as soon as it is done.
 
 import process from "node:process";
-import { columns } from "../lib/text/table.ts";
+import { columns } from "../lib/base/text/table.ts";
 import { CATCH_UP } from "./scale/catch_up.ts";
 import { reportOf } from "./scale/report.ts";
 import { SESSIONS } from "./scale/sessions.ts";

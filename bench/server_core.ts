@@ -4,9 +4,9 @@
 import { Buffer } from "node:buffer";
 import process from "node:process";
 import { endTurn, FakeClient, FakeServer } from "../tests/support/fakes/server.ts";
-import { writeCreateRequest, writeSetDataRequest } from "../lib/records/client.ts";
-import type { Output } from "../lib/codec/output.ts";
-import { OpCode } from "../lib/txn/opcodes.ts";
+import { writeCreateRequest, writeSetDataRequest } from "../lib/codec/records/client.ts";
+import type { Output } from "../lib/codec/bytes/output.ts";
+import { OpCode } from "../lib/codec/txn/opcodes.ts";
 import { OPEN } from "../tests/support/fakes/server.ts";
 import { countOf, optionsOf } from "./support/options.ts";
 

@@ -1,13 +1,13 @@
 // The cost of a million znodes: memory, and the rates of apply, get, dump and loading.
 
 import process from "node:process";
-import { Input } from "../lib/codec/input.ts";
-import { Output } from "../lib/codec/output.ts";
-import { readACL, readStatPersisted } from "../lib/records/data.ts";
-import { TreeLoader } from "../lib/tree/loader.ts";
-import { Tree } from "../lib/tree/tree.ts";
-import { OpCode } from "../lib/txn/opcodes.ts";
-import { decodeTxn, makeTxn, type Txn, type TxnBody } from "../lib/txn/txn.ts";
+import { Input } from "../lib/codec/bytes/input.ts";
+import { Output } from "../lib/codec/bytes/output.ts";
+import { readACL, readStatPersisted } from "../lib/codec/records/data.ts";
+import { TreeLoader } from "../lib/server/tree/loader.ts";
+import { Tree } from "../lib/server/tree/tree.ts";
+import { OpCode } from "../lib/codec/txn/opcodes.ts";
+import { decodeTxn, makeTxn, type Txn, type TxnBody } from "../lib/codec/txn/txn.ts";
 import { countOf, optionsOf } from "./support/options.ts";
 
 const { words } = optionsOf({

@@ -1,6 +1,6 @@
 // Reads Jute schemas: modules, records, fields and comments. It knows the part of the language that
 // jute/*.jute uses, and reports file and line of anything else. A comment `// @tag` after a field
-// says what its number or text means (lib/codec/shape.ts). Other text there describes the field.
+// says what its number or text means (lib/codec/bytes/shape.ts). Other text there describes the field.
 
 export type JuteType =
   | { readonly kind: "primitive"; readonly name: string }

@@ -28,7 +28,8 @@ const root = fileURLToPath(new URL("../", import.meta.url));
 const SOURCES = ["lib", "jute", "tests", "bench"];
 const TEXTS = [...SOURCES, "docs", "fixtures", ".ci"];
 
-const isGenerated = (path: string): boolean => /^lib\/(records\/|web\/built)/.test(path);
+const isGenerated = (path: string): boolean =>
+  /^lib\/(codec\/records\/|tools\/web\/built)/.test(path);
 
 function* walk(folder: string): Generator<string> {
   if (!existsSync(root + folder)) return;
@@ -140,37 +141,53 @@ describe("the rules", () => {
     findings.map(({ line, message }) => `${line}: ${message}`).join("\n");
 
   const IMPORTS: [path: string, source: string, want: RegExp | null][] = [
-    ["lib/tree/a.ts", 'import { b } from "../zab/b.ts";', /1: .*goes up/],
-    ["lib/tree/a.ts", 'import { b } from "../wire/b.ts";', /sideways/],
-    ["lib/store/a.ts", 'import { b } from "../tree/b.ts";', null],
+    ["lib/server/tree/a.ts", 'import { b } from "../zab/b.ts";', /1: .*goes up/],
+    ["lib/server/tree/a.ts", 'import { b } from "../../codec/wire/b.ts";', /sideways/],
+    ["lib/server/store/a.ts", 'import { b } from "../tree/b.ts";', null],
     ["lib/cli/data/a.ts", 'import { b } from "../serve/b.ts";', /belongs to the command serve/],
     ["lib/cli/frame/a.ts", 'import { b } from "../sim.ts";', /belongs to the command sim/],
     ["lib/cli/sim.ts", 'import { b } from "./frame/b.ts";', null],
-    ["lib/web/browser/report/a.ts", 'import { b } from "../../../cli/frame/options.ts";', null],
-    ["lib/web/browser/report/a.ts", 'import { b } from "../../../cli/frame/io.ts";', /may not/],
-    ["lib/web/a.ts", 'import { b } from "../cli/frame/options.ts";', /may not import/],
-    ["lib/wiring/a.ts", 'import { b } from "../testbed/b.ts";', /goes up/],
-    ["lib/conform/a.ts", 'import { b } from "../host/b.ts";', /may not import/],
-    ["lib/wire/a.ts", '\nexport * from "../peer/b.ts";', /2: .*goes up/],
-    ["lib/wire/a.ts", 'const b = import("../cli/b.ts");', /may not import lib\/cli/],
-    ["lib/zab/a.ts", 'import type { Network } from "../ports.ts";', /only drivers use ports/],
-    ["lib/zab/a.ts", 'import type { Instant, Millis } from "../ports.ts";', null],
-    ["lib/zab/a.ts", 'import {\n  type Instant,\n} from "../ports.ts";', null],
-    ["lib/peer/driver.ts", 'import type { Network } from "../ports.ts";', null],
+    [
+      "lib/tools/web/browser/report/a.ts",
+      'import { b } from "../../../../cli/frame/options.ts";',
+      null,
+    ],
+    [
+      "lib/tools/web/browser/report/a.ts",
+      'import { b } from "../../../../cli/frame/io.ts";',
+      /may not/,
+    ],
+    ["lib/tools/web/a.ts", 'import { b } from "../../cli/frame/options.ts";', /may not import/],
+    ["lib/host/wiring/a.ts", 'import { b } from "../../testbed/b.ts";', /goes up/],
+    ["lib/tools/conform/a.ts", 'import { b } from "../../host/b.ts";', /may not import/],
+    ["lib/codec/wire/a.ts", '\nexport * from "../../server/peer/b.ts";', /2: .*goes up/],
+    ["lib/codec/wire/a.ts", 'const b = import("../../cli/b.ts");', /may not import lib\/cli/],
+    [
+      "lib/server/zab/a.ts",
+      'import type { Network } from "../../ports.ts";',
+      /only drivers use ports/,
+    ],
+    ["lib/server/zab/a.ts", 'import type { Instant, Millis } from "../../ports.ts";', null],
+    ["lib/server/zab/a.ts", 'import {\n  type Instant,\n} from "../../ports.ts";', null],
+    ["lib/server/peer/driver.ts", 'import type { Network } from "../../ports.ts";', null],
     ["lib/sim/a.ts", 'import { b } from "../host/b.ts";', /may not import lib\/host/],
-    ["lib/host/a.ts", 'import { b } from "../wire/b.ts";', /may not import lib\/wire/],
-    ["lib/base/a.ts", 'import { b } from "../codec/b.ts";', /goes up/],
+    ["lib/host/a.ts", 'import { b } from "../codec/wire/b.ts";', /may not import lib\/codec\/wire/],
+    ["lib/base/a.ts", 'import { b } from "../codec/bytes/b.ts";', /goes up/],
     ["lib/novel/a.ts", 'import { b } from "../base/b.ts";', /no row in the import table/],
-    ["lib/tree/a.ts", 'import { b } from "../../tests/b.ts";', /lib imports only lib/],
-    ["lib/tree/a.ts", 'import { b } from "./b";', /must name a \.ts file/],
-    ["lib/tree/a.ts", 'import { b } from "node:fs";', /node:fs belongs to/],
-    ["lib/tree/a.ts", 'import { b } from "node:crypto";', /node:crypto belongs to/],
-    ["lib/tree/a.ts", 'import { b } from "node:buffer";', null],
-    ["lib/tree/a.ts", 'import * as z from "zod/mini";', /zod\/mini belongs to/],
-    ["lib/config/values.ts", 'import * as z from "zod/mini";', null],
+    ["lib/server/tree/a.ts", 'import { b } from "../../../tests/b.ts";', /lib imports only lib/],
+    ["lib/server/tree/a.ts", 'import { b } from "./b";', /must name a \.ts file/],
+    ["lib/server/tree/a.ts", 'import { b } from "node:fs";', /node:fs belongs to/],
+    ["lib/server/tree/a.ts", 'import { b } from "node:crypto";', /node:crypto belongs to/],
+    ["lib/server/tree/a.ts", 'import { b } from "node:buffer";', null],
+    ["lib/server/tree/a.ts", 'import * as z from "zod/mini";', /zod\/mini belongs to/],
+    ["lib/server/config/values.ts", 'import * as z from "zod/mini";', null],
     ["lib/cli/a.ts", 'import b from "lodash";', /unknown package/],
     ["jute/a.ts", 'import { b } from "../lib/base/b.ts";', /jute may not import lib/],
-    ["lib/tree/a.ts", '// import { b } from "../cli/b.ts";\nconst s = "import x from y";', null],
+    [
+      "lib/server/tree/a.ts",
+      '// import { b } from "../../cli/b.ts";\nconst s = "import x from y";',
+      null,
+    ],
   ];
   for (const [path, source, want] of IMPORTS) {
     it(`${want === null ? "allow" : "reject"} in ${path}: ${source.trim()}`, () => {
@@ -200,44 +217,56 @@ describe("the rules", () => {
 
   it("refuse a floor of the decoder that imports a higher one, also by way of a file beside", () => {
     const floors = {
-      "lib/capture/output/text.ts": 'import { a } from "../protocols/client.ts";',
-      "lib/capture/protocols/client.ts": 'import { b } from "../state.ts";',
-      "lib/capture/state.ts": 'import { c } from "./packets/tcp.ts";',
-      "lib/capture/packets/tcp.ts": "export const c = 1;",
-      "lib/capture/incidents/writes.ts": "export const d = 1;",
+      "lib/tools/capture/output/text.ts": 'import { a } from "../protocols/client.ts";',
+      "lib/tools/capture/protocols/client.ts": 'import { b } from "../state.ts";',
+      "lib/tools/capture/state.ts": 'import { c } from "./packets/tcp.ts";',
+      "lib/tools/capture/packets/tcp.ts": "export const c = 1;",
+      "lib/tools/capture/incidents/writes.ts": "export const d = 1;",
     };
     assert.deepEqual(floorFindings(graphOf(floors)), []);
     const up = graphOf({
       ...floors,
-      "lib/capture/state.ts": 'import type { D } from "./incidents/writes.ts";',
+      "lib/tools/capture/state.ts": 'import type { D } from "./incidents/writes.ts";',
     });
     assert.match(said(floorFindings(up)), /^1: protocols may not import incidents: .*state\.ts → /);
   });
 
   const BANS: [path: string, source: string, want: RegExp | null][] = [
-    ["lib/zab/a.ts", "const now = Date.now();", /no clock/],
-    ["lib/zab/a.ts", "setTimeout(f, 1);", /no clock/],
-    ["lib/zab/a.ts", "const e = process.env;", /no clock/],
-    ["lib/zab/a.ts", "const n = Math.random();", /no randomness/],
+    ["lib/server/zab/a.ts", "const now = Date.now();", /no clock/],
+    ["lib/server/zab/a.ts", "setTimeout(f, 1);", /no clock/],
+    ["lib/server/zab/a.ts", "const e = process.env;", /no clock/],
+    ["lib/server/zab/a.ts", "const n = Math.random();", /no randomness/],
     ["lib/host/a.ts", "const n = Math.random(); setTimeout(f, 1);", null],
-    ["lib/zab/a.ts", "async function f() {}", /no promise/],
-    ["lib/zab/a.ts", "let p: Promise<void>;", /no promise/],
+    ["lib/server/zab/a.ts", "async function f() {}", /no promise/],
+    ["lib/server/zab/a.ts", "let p: Promise<void>;", /no promise/],
     ["lib/client/client.ts", "async function f() { await g(); }", null],
-    ["lib/zab/a.ts", "this.process(x); // Date, any and x!.y\nconst t = 'Date.now()';", null],
-    ["lib/zab/a.ts", "let x: any;", /no any/],
-    ["lib/zab/a.ts", "const x = y as any;\nlet z: any[] = f<any>();", /1: no any[^]*2: no any/],
-    ["lib/zab/a.ts", "const any = 1; f(x, any); list.any(x);", null],
-    ["lib/zab/a.ts", "f(x!.y);", /no non-null/],
-    ["lib/zab/a.ts", "const y = list[0]!;", /no non-null/],
-    ["lib/zab/a.ts", "if (!x && a !== b && c != d) return !y;", null],
-    ["lib/zab/a.ts", "export enum Color { Red }", /no enum/],
-    ["lib/zab/a.ts", "namespace N { }", /no namespace/],
-    ["lib/zab/a.ts", "export default 1;", /no default export/],
-    ["lib/zab/a.ts", "class C { constructor(readonly x: number) {} }", /no parameter property/],
-    ["lib/zab/a.ts", "class C { constructor(x: number, y: readonly string[]) {} }", null],
-    ["lib/zab/a.ts", "try { f(); } catch { }", /no empty catch/],
-    ["lib/zab/a.ts", "const s = `Date ${Date.now()} any`;", /no clock/],
-    ["lib/zab/a.ts", "const s = `Date ${`x! ${a}`} Promise`;", null],
+    [
+      "lib/server/zab/a.ts",
+      "this.process(x); // Date, any and x!.y\nconst t = 'Date.now()';",
+      null,
+    ],
+    ["lib/server/zab/a.ts", "let x: any;", /no any/],
+    [
+      "lib/server/zab/a.ts",
+      "const x = y as any;\nlet z: any[] = f<any>();",
+      /1: no any[^]*2: no any/,
+    ],
+    ["lib/server/zab/a.ts", "const any = 1; f(x, any); list.any(x);", null],
+    ["lib/server/zab/a.ts", "f(x!.y);", /no non-null/],
+    ["lib/server/zab/a.ts", "const y = list[0]!;", /no non-null/],
+    ["lib/server/zab/a.ts", "if (!x && a !== b && c != d) return !y;", null],
+    ["lib/server/zab/a.ts", "export enum Color { Red }", /no enum/],
+    ["lib/server/zab/a.ts", "namespace N { }", /no namespace/],
+    ["lib/server/zab/a.ts", "export default 1;", /no default export/],
+    [
+      "lib/server/zab/a.ts",
+      "class C { constructor(readonly x: number) {} }",
+      /no parameter property/,
+    ],
+    ["lib/server/zab/a.ts", "class C { constructor(x: number, y: readonly string[]) {} }", null],
+    ["lib/server/zab/a.ts", "try { f(); } catch { }", /no empty catch/],
+    ["lib/server/zab/a.ts", "const s = `Date ${Date.now()} any`;", /no clock/],
+    ["lib/server/zab/a.ts", "const s = `Date ${`x! ${a}`} Promise`;", null],
   ];
   for (const [path, source, want] of BANS) {
     it(`${want === null ? "allow" : "reject"} in ${path}: ${source}`, () => {

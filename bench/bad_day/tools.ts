@@ -4,7 +4,7 @@
 import { execFile } from "node:child_process";
 import { join } from "node:path";
 import process from "node:process";
-import { ownPath } from "../../lib/launch/paths.ts";
+import { ownPath } from "../../lib/host/paths.ts";
 import { prepare } from "../../tests/support/servers/java_dist.ts";
 import { zkpeerCommand } from "../../tests/support/servers/zkpeer.ts";
 

@@ -1,7 +1,7 @@
 // Clients that ask for much: what they ask, and the znodes that they need. `bench server` lets a quiet
 // client wait beside them, and `bench bad-day` sends them to a leader all at once.
 
-import { OpCode } from "../../lib/txn/opcodes.ts";
+import { OpCode } from "../../lib/codec/txn/opcodes.ts";
 import { type Ask, burstOf, LoadConnection, type Target } from "../support/load.ts";
 import { createAsk, getAsk, setAsk, times } from "../support/measures.ts";
 

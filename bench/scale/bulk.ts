@@ -1,7 +1,7 @@
 // Creates many znodes, watches and sessions quickly.
 
-import { writeMultiHeader, writeSetWatches } from "../../lib/records/client.ts";
-import { OpCode } from "../../lib/txn/opcodes.ts";
+import { writeMultiHeader, writeSetWatches } from "../../lib/codec/records/client.ts";
+import { OpCode } from "../../lib/codec/txn/opcodes.ts";
 import type { TestServer } from "../../tests/support/servers/java.ts";
 import { type Ask, type Burst, burstOf, type LoadConnection, noErrors } from "../support/load.ts";
 import { createAsk, setAsk, times } from "../support/measures.ts";

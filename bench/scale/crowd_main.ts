@@ -3,8 +3,8 @@
 
 import { setTimeout as wait } from "node:timers/promises";
 import { Deque } from "../../lib/base/deque.ts";
-import { writeExistsRequest } from "../../lib/records/client.ts";
-import { OpCode } from "../../lib/txn/opcodes.ts";
+import { writeExistsRequest } from "../../lib/codec/records/client.ts";
+import { OpCode } from "../../lib/codec/txn/opcodes.ts";
 import { within } from "../../tests/support/until.ts";
 import { type Ask, burstOf, LoadConnection, type Target } from "../support/load.ts";
 import { times } from "../support/measures.ts";

@@ -1,7 +1,7 @@
 // Single events that give a server much work, and how long they stall another client. These parts
 // measure no memory, so Java has the collector with the shortest pauses.
 
-import { OpCode } from "../../lib/txn/opcodes.ts";
+import { OpCode } from "../../lib/codec/txn/opcodes.ts";
 import { eventually } from "../../tests/support/until.ts";
 import type { Ask } from "../support/load.ts";
 import { createAsk, EPHEMERAL, getAsk, setAsk } from "../support/measures.ts";

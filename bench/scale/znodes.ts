@@ -6,8 +6,8 @@
 import { readdirSync, statSync } from "node:fs";
 import { totalmem } from "node:os";
 import { HostDisk } from "../../lib/host/disk/disk.ts";
-import { digestsOf } from "../../lib/remote/facts.ts";
-import { wholeSnapshots } from "../../lib/store/snapshot/reader.ts";
+import { digestsOf } from "../../lib/tools/remote/facts.ts";
+import { wholeSnapshots } from "../../lib/server/store/snapshot/reader.ts";
 import type { TestServer } from "../../tests/support/servers/java.ts";
 import type { MixedEnsemble } from "../../tests/support/servers/mixed_ensemble.ts";
 import { eventually } from "../../tests/support/until.ts";

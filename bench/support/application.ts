@@ -2,9 +2,9 @@
 // while many other sessions only ping.
 
 import { clearInterval, setInterval } from "node:timers";
-import type { Output } from "../../lib/codec/output.ts";
-import { writeDeleteRequest, writeMultiHeader } from "../../lib/records/client.ts";
-import { OpCode } from "../../lib/txn/opcodes.ts";
+import type { Output } from "../../lib/codec/bytes/output.ts";
+import { writeDeleteRequest, writeMultiHeader } from "../../lib/codec/records/client.ts";
+import { OpCode } from "../../lib/codec/txn/opcodes.ts";
 import { type Ask, burstOf, noErrors, openSpread, type Target } from "./load.ts";
 import { createAsk, type Scene, setAsk } from "./measures.ts";
 import type { Facts } from "./table.ts";

@@ -17,7 +17,9 @@ const library = () => createRequire(join(folder, "package.json"))(name);
 
 const CLIENTS = {
   async zkpeer() {
-    const { connect } = await import(pathToFileURL(join(folder, "dist/lib/wiring/client.js")).href);
+    const { connect } = await import(
+      pathToFileURL(join(folder, "dist/lib/host/wiring/client.js")).href
+    );
     const zk = connect(hosts);
     await zk.connected();
     return {

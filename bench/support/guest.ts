@@ -4,12 +4,12 @@
 
 import { createInterface } from "node:readline";
 import process from "node:process";
-import { guestConfig } from "../../lib/peer/guest/config.ts";
-import { memberLines } from "../../lib/remote/target.ts";
+import { guestConfig } from "../../lib/server/peer/guest/config.ts";
+import { memberLines } from "../../lib/tools/remote/target.ts";
 import { observerFolder } from "../../lib/cli/observe/folder.ts";
-import { hostPorts } from "../../lib/wiring/host_ports.ts";
+import { hostPorts } from "../../lib/host/wiring/host_ports.ts";
 import { HostRandom } from "../../lib/host/random.ts";
-import { Peer } from "../../lib/peer/peer.ts";
+import { Peer } from "../../lib/server/peer/peer.ts";
 
 const [list = "", ...settings] = process.argv.slice(2);
 const lines = memberLines(list) ?? [];

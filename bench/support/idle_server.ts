@@ -11,7 +11,7 @@ import { connect, createServer, type Socket } from "node:net";
 import process from "node:process";
 import { setImmediate, setTimeout } from "node:timers";
 import { Deque } from "../../lib/base/deque.ts";
-import { OpCode, PacketType } from "../../lib/txn/opcodes.ts";
+import { OpCode, PacketType } from "../../lib/codec/txn/opcodes.ts";
 
 const cfg = fs.readFileSync(process.argv[3], "utf8");
 const setting = (key: string): string => new RegExp(`^${key}=(.*)$`, "m").exec(cfg)?.[1] ?? "";

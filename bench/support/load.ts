@@ -6,10 +6,10 @@
 import { connect, type Socket } from "node:net";
 import { setTimeout as wait } from "node:timers/promises";
 import { connect as connectTls } from "node:tls";
-import { Input } from "../../lib/codec/input.ts";
-import { Output } from "../../lib/codec/output.ts";
-import { OpCode } from "../../lib/txn/opcodes.ts";
-import { readConnectResponse, writeConnectRequest } from "../../lib/wire/client.ts";
+import { Input } from "../../lib/codec/bytes/input.ts";
+import { Output } from "../../lib/codec/bytes/output.ts";
+import { OpCode } from "../../lib/codec/txn/opcodes.ts";
+import { readConnectResponse, writeConnectRequest } from "../../lib/codec/wire/client.ts";
 
 export interface Target {
   readonly host: string;

@@ -3,8 +3,8 @@
 // affects both.
 
 import { setTimeout as wait } from "node:timers/promises";
-import { OpCode } from "../../lib/txn/opcodes.ts";
-import { writeCreateRequest, writeSetDataRequest } from "../../lib/records/client.ts";
+import { OpCode } from "../../lib/codec/txn/opcodes.ts";
+import { writeCreateRequest, writeSetDataRequest } from "../../lib/codec/records/client.ts";
 import {
   type Ask,
   type Burst,

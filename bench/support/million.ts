@@ -5,7 +5,7 @@ import { readdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as wait } from "node:timers/promises";
 import { HostDisk } from "../../lib/host/disk/disk.ts";
-import { wholeSnapshots } from "../../lib/store/snapshot/reader.ts";
+import { wholeSnapshots } from "../../lib/server/store/snapshot/reader.ts";
 import { inTurn, type Side, sideOf } from "./contest.ts";
 import { type Burst, burstOf, LoadConnection, noErrors, openSpread, type Target } from "./load.ts";
 import { createAsk, getAsk, type Scene, setAsk } from "./measures.ts";

@@ -10,7 +10,7 @@ import {
   Refusal,
   type Syntax,
 } from "../../lib/cli/frame/options.ts";
-import { columns } from "../../lib/text/table.ts";
+import { columns } from "../../lib/base/text/table.ts";
 
 export function optionsOf<const O extends Options>(bench: Syntax<O>): Given<O> {
   const syntax = { ...bench, program: "deno task bench" };

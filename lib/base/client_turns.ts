@@ -1,4 +1,4 @@
-// What sockets and pages know of how their server shares its time. server/turns.ts decides it.
+// What sockets and pages know of how their server shares its time. requests/turns.ts decides it.
 
 /** The kinds of work that share the time which small requests leave. */
 export type Lane = "sending" | "events" | "handshakes" | "logins" | "pages";

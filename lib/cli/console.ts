@@ -3,11 +3,11 @@
 import { once } from "node:events";
 import type { AddressInfo } from "node:net";
 import { addressText } from "../base/address.ts";
-import { consoleSite } from "../console/site.ts";
+import { consoleSite } from "../tools/console/site.ts";
 import { httpServer } from "../host/net/http.ts";
 import { listenFault } from "../host/system_errors.ts";
-import { readable } from "../text/safe.ts";
-import { chartLibrary } from "../wiring/chart_library.ts";
+import { readable } from "../base/text/safe.ts";
+import { chartLibrary } from "../host/wiring/chart_library.ts";
 import { command, Refusal } from "./frame/command.ts";
 import { PORT } from "./frame/kinds.ts";
 import { ENSEMBLE_OPTIONS, ENSEMBLE_WORD, ensembleOf } from "./frame/target.ts";

@@ -3,7 +3,7 @@
 
 import { readFileSync } from "node:fs";
 import process from "node:process";
-import { dataFoldersIn } from "../config/data_folders.ts";
+import { dataFoldersIn } from "../server/config/data_folders.ts";
 
 const [key, file] = process.argv.slice(2);
 const folders = dataFoldersIn(readFileSync(file, "latin1"));

@@ -2,24 +2,24 @@
 // port, because the AdminServer may be off or belong to another server.
 
 import { existsSync } from "node:fs";
-import { outlookIn } from "../admin/outlook.ts";
-import { outlookRequest } from "../admin/outlook_request.ts";
-import { LIVE, type Probe, readinessOf } from "../admin/readiness.ts";
-import type { Silence } from "../admin/silence.ts";
+import { outlookIn } from "../server/admin/outlook.ts";
+import { outlookRequest } from "../server/admin/outlook_request.ts";
+import { LIVE, type Probe, readinessOf } from "../server/admin/readiness.ts";
+import type { Silence } from "../server/admin/silence.ts";
 import { addressText, isAnyHost } from "../base/address.ts";
 import { assert } from "../base/assert.ts";
 import { type DiskObstacle, Fault } from "../base/errors.ts";
-import type { Config } from "../config/config.ts";
+import type { Config } from "../server/config/config.ts";
 import { HostDisk } from "../host/disk/disk.ts";
 import { wholePath } from "../host/system/whole_path.ts";
 import type { Millis } from "../ports.ts";
-import { readFacts } from "../remote/facts.ts";
-import type { Remote } from "../remote/remote.ts";
-import type { Place } from "../remote/target.ts";
-import { askMember, countdown } from "../remote/words.ts";
-import { versionDirs } from "../store/data_dirs.ts";
-import { SpaceWatch } from "../store/space_watch.ts";
-import { hostRemote } from "../wiring/connect.ts";
+import { readFacts } from "../tools/remote/facts.ts";
+import type { Remote } from "../tools/remote/remote.ts";
+import type { Place } from "../tools/remote/target.ts";
+import { askMember, countdown } from "../tools/remote/words.ts";
+import { versionDirs } from "../server/store/data_dirs.ts";
+import { SpaceWatch } from "../server/store/space_watch.ts";
+import { hostRemote } from "../host/wiring/connect.ts";
 import { tlsRemotes } from "./frame/client_config.ts";
 import { command, Refusal } from "./frame/command.ts";
 import { localConfig, printComplaints, SCRIPT_OPTIONS } from "./frame/config_files.ts";

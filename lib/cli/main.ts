@@ -11,8 +11,8 @@ import { ignoreHarmlessSignals, onQuitSignal } from "../host/system/harmless_sig
 import { onLauncherEnd } from "../host/system/launcher.ts";
 import { exitCodeOf, exitWhenIdle, ignoresHangups } from "../host/system/process.ts";
 import { complaintAbout, restoreVariables } from "../host/system/runtime.ts";
-import { completion } from "../text/nearest.ts";
-import { columns } from "../text/table.ts";
+import { completion } from "../base/text/nearest.ts";
+import { columns } from "../base/text/table.ts";
 import type { Command } from "./frame/command.ts";
 import { type CliIo, exitDespiteInput, nodeIo } from "./frame/io.ts";
 import { VERSION, ZOOKEEPER_VERSION } from "../base/version.ts";

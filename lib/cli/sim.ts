@@ -10,7 +10,7 @@ import { PROFILES } from "../sim/nemesis.ts";
 import type { RunOptions, RunResult } from "../sim/run.ts";
 import { parseScript, runScript, scriptText } from "../sim/script.ts";
 import { shrink, tryRun } from "../sim/shrink.ts";
-import { parseDuration } from "../text/amounts.ts";
+import { parseDuration } from "../base/text/amounts.ts";
 import { command, Refusal } from "./frame/command.ts";
 import type { CliIo } from "./frame/io.ts";
 import { kind, oneOf, whole } from "./frame/kinds.ts";

@@ -1,14 +1,14 @@
 // `zkpeer step-down`: moves the leadership to another member, without stopping any.
 
-import { healthOf, mayStop } from "../admin/health.ts";
-import { leaderOf, sidsOf, type Sight, withRole } from "../admin/sight.ts";
+import { healthOf, mayStop } from "../server/admin/health.ts";
+import { leaderOf, sidsOf, type Sight, withRole } from "../server/admin/sight.ts";
 import { addressText } from "../base/address.ts";
 import type { Sid } from "../base/ids.ts";
 import type { Millis } from "../ports.ts";
-import { Monitor, TESTS_MS } from "../remote/monitor.ts";
-import { askToStepDown, nextLeader } from "../remote/step_down.ts";
-import { USUAL_PORTS } from "../remote/target.ts";
-import { readable } from "../text/safe.ts";
+import { Monitor, TESTS_MS } from "../tools/remote/monitor.ts";
+import { askToStepDown, nextLeader } from "../tools/remote/step_down.ts";
+import { USUAL_PORTS } from "../tools/remote/target.ts";
+import { readable } from "../base/text/safe.ts";
 import { command, Refusal } from "./frame/command.ts";
 import { PORT, SID } from "./frame/kinds.ts";
 import { ENSEMBLE_OPTIONS, ENSEMBLE_WORD, ensembleOf } from "./frame/target.ts";

@@ -1,11 +1,11 @@
 // `zkpeer top`: which clients and paths make the load of an ensemble.
 
 import { setTimeout as wait } from "node:timers/promises";
-import { type Status, statusOf } from "../admin/status.ts";
+import { type Status, statusOf } from "../server/admin/status.ts";
 import type { Millis } from "../ports.ts";
-import { Monitor } from "../remote/monitor.ts";
-import { UsageReader } from "../remote/usage.ts";
-import { readableJson } from "../text/safe.ts";
+import { Monitor } from "../tools/remote/monitor.ts";
+import { UsageReader } from "../tools/remote/usage.ts";
+import { readableJson } from "../base/text/safe.ts";
 import {
   type EnsembleUsage,
   gapLines,
@@ -13,10 +13,10 @@ import {
   summaryOf,
   tablesOf,
   titleOf,
-} from "../usage/ensemble.ts";
-import { SECONDS_KEPT } from "../usage/report.ts";
-import type { Frame } from "../usage/screen.ts";
-import { OLD_SECONDS } from "../usage/state/members.ts";
+} from "../server/usage/ensemble.ts";
+import { SECONDS_KEPT } from "../server/usage/report.ts";
+import type { Frame } from "../server/usage/screen.ts";
+import { OLD_SECONDS } from "../server/usage/state/members.ts";
 import { command } from "./frame/command.ts";
 import type { CliIo } from "./frame/io.ts";
 import { timeUpTo, whole } from "./frame/kinds.ts";

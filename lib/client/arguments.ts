@@ -1,8 +1,8 @@
 // Checks what callers pass. Plain JavaScript has no compiler, and the codec would turn a wrong
 // value into valid bytes with another meaning. Every refusal names the call.
 
-import { validatePath } from "../tree/paths.ts";
-import { ErrorCode } from "../txn/opcodes.ts";
+import { validatePath } from "../server/tree/paths.ts";
+import { ErrorCode } from "../codec/txn/opcodes.ts";
 import { ZkError } from "./errors.ts";
 import type { Acl, Data } from "./values.ts";
 

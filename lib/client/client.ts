@@ -6,12 +6,12 @@
 
 import { present } from "../base/assert.ts";
 import type { SessionId } from "../base/ids.ts";
-import type { Output } from "../codec/output.ts";
+import type { Output } from "../codec/bytes/output.ts";
 import type { Address, Clock, Network } from "../ports.ts";
-import { readWhoAmIResponse, writeSyncRequest } from "../records/client.ts";
-import type { Stat } from "../records/data.ts";
-import { ErrorCode, OpCode } from "../txn/opcodes.ts";
-import type { MultiPart, MultiResult } from "../wire/multi.ts";
+import { readWhoAmIResponse, writeSyncRequest } from "../codec/records/client.ts";
+import type { Stat } from "../codec/records/data.ts";
+import { ErrorCode, OpCode } from "../codec/txn/opcodes.ts";
+import type { MultiPart, MultiResult } from "../codec/wire/multi.ts";
 import { ACL_LIST, BIGINT, BOOLEAN, DATA, FUNCTION, INT, SIGNAL, TEXT } from "./arguments.ts";
 import {
   bytesOf,

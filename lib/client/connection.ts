@@ -8,10 +8,10 @@
 import { addressText } from "../base/address.ts";
 import { Fault } from "../base/errors.ts";
 import type { Zxid } from "../base/ids.ts";
-import type { Output } from "../codec/output.ts";
+import type { Output } from "../codec/bytes/output.ts";
 import type { Address, Clock, Millis, Network } from "../ports.ts";
-import type { WatcherEvent } from "../records/client.ts";
-import { ErrorCode, OpCode, opName } from "../txn/opcodes.ts";
+import type { WatcherEvent } from "../codec/records/client.ts";
+import { ErrorCode, OpCode, opName } from "../codec/txn/opcodes.ts";
 import { BOOLEAN, check, DURATION, FUNCTION, type Kind } from "./arguments.ts";
 import { onAbort } from "./async/abort.ts";
 import { Alarms } from "./async/alarms.ts";

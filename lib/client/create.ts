@@ -2,9 +2,9 @@
 //
 // The names of protected znodes must agree with Curator's ProtectedUtils.
 
-import type { Stat } from "../records/data.ts";
-import { nameOf } from "../tree/paths.ts";
-import { ErrorCode, OpCode } from "../txn/opcodes.ts";
+import type { Stat } from "../codec/records/data.ts";
+import { nameOf } from "../server/tree/paths.ts";
+import { ErrorCode, OpCode } from "../codec/txn/opcodes.ts";
 import { ACL_LIST, BOOLEAN, type Kind, SIGNAL } from "./arguments.ts";
 import type { Connection } from "./connection.ts";
 import { isZkError, nullOn, PASSING_ERRORS, ZkError } from "./errors.ts";

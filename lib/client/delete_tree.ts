@@ -1,7 +1,7 @@
 // Deletes a znode with everything below it. It lists the whole subtree first, so a znode that the
 // client may not list stops it before the first delete.
 
-import { ErrorCode } from "../txn/opcodes.ts";
+import { ErrorCode } from "../codec/txn/opcodes.ts";
 import { pipelined } from "./async/pipeline.ts";
 import type { Connection } from "./connection.ts";
 import { isZkError, nullOn, ZkError } from "./errors.ts";

@@ -1,6 +1,6 @@
 // The errors with which calls of the client reject.
 
-import { ErrorCode, errorName } from "../txn/opcodes.ts";
+import { ErrorCode, errorName } from "../codec/txn/opcodes.ts";
 
 /** An error reply, or a missing reply. */
 export class ZkError extends Error {

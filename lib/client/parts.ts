@@ -1,7 +1,7 @@
 // The writes as values. A transaction takes a list of them, and a lone create sends one.
 
-import { OpCode } from "../txn/opcodes.ts";
-import { type MultiPart, partHeader } from "../wire/multi.ts";
+import { OpCode } from "../codec/txn/opcodes.ts";
+import { type MultiPart, partHeader } from "../codec/wire/multi.ts";
 import { ACL_LIST, BOOLEAN, bytesOf, checkCall, INT, type Kind, listOf } from "./arguments.ts";
 import { check } from "./arguments.ts";
 import { type Acl, CreateMode, type Data, OPEN_ACL } from "./values.ts";

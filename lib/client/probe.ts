@@ -3,9 +3,9 @@
 // session away without a word (client.md 2.3).
 
 import type { Zxid } from "../base/ids.ts";
-import type { Output } from "../codec/output.ts";
-import { ErrorCode, OpCode } from "../txn/opcodes.ts";
-import { writeMultiRequest } from "../wire/multi.ts";
+import type { Output } from "../codec/bytes/output.ts";
+import { ErrorCode, OpCode } from "../codec/txn/opcodes.ts";
+import { writeMultiRequest } from "../codec/wire/multi.ts";
 import { part } from "./parts.ts";
 import type { Candidate } from "./rotation.ts";
 import type { ClientSession } from "./session.ts";

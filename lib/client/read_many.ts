@@ -1,8 +1,8 @@
 // Several reads in one request: the protocol's multiRead (client.md 4.8). One request shows one
 // state of the tree, so a request that the server refuses is never split.
 
-import { ErrorCode, OpCode } from "../txn/opcodes.ts";
-import { partHeader } from "../wire/multi.ts";
+import { ErrorCode, OpCode } from "../codec/txn/opcodes.ts";
+import { partHeader } from "../codec/wire/multi.ts";
 import { type Kind, listOf } from "./arguments.ts";
 import type { Connection } from "./connection.ts";
 import { ZkError } from "./errors.ts";

@@ -1,13 +1,18 @@
 // One request and its reply, typed by the tables of wire/bodies.ts. The arguments are checked
 // already. This file adds the client's root to paths, and records the watches that replies confirm.
 
-import { ErrorCode, OpCode, opName } from "../txn/opcodes.ts";
-import type { RequestOp, RequestRecords, ResponseOp, ResponseRecords } from "../wire/bodies.ts";
-import { REQUESTS, responseCodec } from "../wire/bodies.ts";
-import type { MultiPart, MultiResult } from "../wire/multi.ts";
-import { readMultiResponse, writeMultiRequest } from "../wire/multi.ts";
+import { ErrorCode, OpCode, opName } from "../codec/txn/opcodes.ts";
+import type {
+  RequestOp,
+  RequestRecords,
+  ResponseOp,
+  ResponseRecords,
+} from "../codec/wire/bodies.ts";
+import { REQUESTS, responseCodec } from "../codec/wire/bodies.ts";
+import type { MultiPart, MultiResult } from "../codec/wire/multi.ts";
+import { readMultiResponse, writeMultiRequest } from "../codec/wire/multi.ts";
 import type { Zxid } from "../base/ids.ts";
-import type { Stat } from "../records/data.ts";
+import type { Stat } from "../codec/records/data.ts";
 import type { Connection } from "./connection.ts";
 import { nullOn, ZkError } from "./errors.ts";
 import { PathRoot } from "./root.ts";

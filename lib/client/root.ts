@@ -2,9 +2,9 @@
 // Must agree with what Java's ZooKeeper class does with the path of a connect string.
 
 import { Fault } from "../base/errors.ts";
-import { validatePath } from "../tree/paths.ts";
-import { ErrorCode } from "../txn/opcodes.ts";
-import type { MultiPart, MultiResult } from "../wire/multi.ts";
+import { validatePath } from "../server/tree/paths.ts";
+import { ErrorCode } from "../codec/txn/opcodes.ts";
+import type { MultiPart, MultiResult } from "../codec/wire/multi.ts";
 import { ZkError } from "./errors.ts";
 
 const HINT = "write it once, after the last server: host:port,host:port/app";

@@ -7,17 +7,22 @@
 import { assert } from "../base/assert.ts";
 import { Fault } from "../base/errors.ts";
 import type { SessionId, Zxid } from "../base/ids.ts";
-import { answerChallenge, CLIENT_SERVICE, isProof, type SaslCredentials } from "../auth/sasl.ts";
+import {
+  answerChallenge,
+  CLIENT_SERVICE,
+  isProof,
+  type SaslCredentials,
+} from "../server/auth/sasl.ts";
 import { Deque } from "../base/deque.ts";
-import { Input } from "../codec/input.ts";
-import { Output } from "../codec/output.ts";
+import { Input } from "../codec/bytes/input.ts";
+import { Output } from "../codec/bytes/output.ts";
 import type { Instant, Millis } from "../ports.ts";
-import { readReplyHeader, readWatcherEvent, type WatcherEvent } from "../records/client.ts";
-import { readSaslResponse, writeAuthPacket, writeSaslRequest } from "../records/client.ts";
-import { writeSetWatches, writeSetWatches2 } from "../records/client.ts";
-import { ErrorCode, OpCode, Xid } from "../txn/opcodes.ts";
-import { readConnectResponse, writeConnectRequest } from "../wire/client.ts";
-import { FrameSplitter } from "../wire/frames.ts";
+import { readReplyHeader, readWatcherEvent, type WatcherEvent } from "../codec/records/client.ts";
+import { readSaslResponse, writeAuthPacket, writeSaslRequest } from "../codec/records/client.ts";
+import { writeSetWatches, writeSetWatches2 } from "../codec/records/client.ts";
+import { ErrorCode, OpCode, Xid } from "../codec/txn/opcodes.ts";
+import { readConnectResponse, writeConnectRequest } from "../codec/wire/client.ts";
+import { FrameSplitter } from "../codec/wire/frames.ts";
 
 /**
  * Whom to authenticate as with SASL (DIGEST-MD5), before anything else on each connection.

@@ -1,8 +1,8 @@
 // A multi that rejects when one of its parts fails (client.md 4.7).
 
-import type { Stat } from "../records/data.ts";
-import { ErrorCode, OpCode, opName } from "../txn/opcodes.ts";
-import type { MultiPart } from "../wire/multi.ts";
+import type { Stat } from "../codec/records/data.ts";
+import { ErrorCode, OpCode, opName } from "../codec/txn/opcodes.ts";
+import type { MultiPart } from "../codec/wire/multi.ts";
 import type { Connection } from "./connection.ts";
 import { nullOn, TransactionError } from "./errors.ts";
 import { part } from "./parts.ts";

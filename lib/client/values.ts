@@ -1,9 +1,9 @@
 // The constants and small types that users of the client name (client.md 4.2 and 6.5).
 
-import { Perm } from "../auth/acl.ts";
-import { digestIdOf } from "../auth/schemes.ts";
-import type { ACL, Stat } from "../records/data.ts";
-import { WatcherType } from "../tree/watches.ts";
+import { Perm } from "../server/auth/acl.ts";
+import { digestIdOf } from "../server/auth/schemes.ts";
+import type { ACL, Stat } from "../codec/records/data.ts";
+import { WatcherType } from "../server/tree/watches.ts";
 
 /** One entry of an access list. */
 export type Acl = ACL;

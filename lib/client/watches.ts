@@ -6,8 +6,8 @@
 // hide from that watch the children that the client may not read. It needs only the server's table
 // of data watches, so a watch of children does not harm it.
 
-import { writeAddWatchRequest } from "../records/client.ts";
-import { ErrorCode, OpCode } from "../txn/opcodes.ts";
+import { writeAddWatchRequest } from "../codec/records/client.ts";
+import { ErrorCode, OpCode } from "../codec/txn/opcodes.ts";
 import { Queue, type Stream } from "./async/queue.ts";
 import type { Connection } from "./connection.ts";
 import { isZkError } from "./errors.ts";

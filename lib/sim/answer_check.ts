@@ -11,14 +11,14 @@
 // A zkpeer may take longer only to protect a lock, or for the commit of a move (quorum.md 7.16, 7.17).
 
 import { hex, type SessionId, type Zxid } from "../base/ids.ts";
-import { Input } from "../codec/input.ts";
-import { Peer } from "../peer/peer.ts";
+import { Input } from "../codec/bytes/input.ts";
+import { Peer } from "../server/peer/peer.ts";
 import type { Millis } from "../ports.ts";
-import { readReplyHeader, readRequestHeader } from "../records/client.ts";
-import { kindOf } from "../server/op_kinds.ts";
-import { OpCode, opName, Xid } from "../txn/opcodes.ts";
-import { readConnectRequest, readConnectResponse } from "../wire/client.ts";
-import { FrameSplitter } from "../wire/frames.ts";
+import { readReplyHeader, readRequestHeader } from "../codec/records/client.ts";
+import { kindOf } from "../server/requests/op_kinds.ts";
+import { OpCode, opName, Xid } from "../codec/txn/opcodes.ts";
+import { readConnectRequest, readConnectResponse } from "../codec/wire/client.ts";
+import { FrameSplitter } from "../codec/wire/frames.ts";
 import { CLIENT_NETWORK, type Cluster, type Node } from "./cluster.ts";
 import type { SimLink } from "./network.ts";
 import { type SessionJudge, showsState } from "./session_judge.ts";

@@ -2,19 +2,19 @@
 // report and what their trees hold. They never influence a member.
 
 import { counterOf, type Epoch, epochOf, hex, type Zxid } from "../base/ids.ts";
-import { configText, type Membership } from "../config/config.ts";
-import { SLICE_BYTES } from "../peer/links/sync_stream.ts";
-import { DATA_LOST } from "../peer/loss_watch.ts";
-import type { RoleName } from "../peer/member.ts";
-import { Peer } from "../peer/peer.ts";
-import { CLOSE_REASONS } from "../server/keeping.ts";
-import { PacketReader } from "../wire/learner.ts";
-import { SNAPSHOT, zxidOfName } from "../store/names.ts";
-import type { SnapshotInfo } from "../store/snapshot/writer.ts";
-import type { TreeDifference } from "../tree/digest_check.ts";
-import type { Tree } from "../tree/tree.ts";
-import { PacketType } from "../txn/opcodes.ts";
-import type { SyncMode } from "../zab/serving/catch_up.ts";
+import { configText, type Membership } from "../server/config/config.ts";
+import { SLICE_BYTES } from "../server/peer/links/sync_stream.ts";
+import { DATA_LOST } from "../server/peer/loss_watch.ts";
+import type { RoleName } from "../server/peer/member.ts";
+import { Peer } from "../server/peer/peer.ts";
+import { CLOSE_REASONS } from "../server/requests/keeping.ts";
+import { PacketReader } from "../codec/wire/learner.ts";
+import { SNAPSHOT, zxidOfName } from "../server/store/names.ts";
+import type { SnapshotInfo } from "../server/store/snapshot/writer.ts";
+import type { TreeDifference } from "../server/tree/digest_check.ts";
+import type { Tree } from "../server/tree/tree.ts";
+import { PacketType } from "../codec/txn/opcodes.ts";
+import type { SyncMode } from "../server/zab/serving/catch_up.ts";
 import type { AnswerCheck } from "./answer_check.ts";
 import {
   ACCEPTED_EPOCH,
@@ -32,7 +32,7 @@ import { LeaseCheck } from "./lease_check.ts";
 import type { SimLink } from "./network.ts";
 import type { SessionChecks } from "./session_checks.ts";
 import type { Process, World } from "./world.ts";
-import { ZXIDS_USED_UP } from "../zab/leader/traffic.ts";
+import { ZXIDS_USED_UP } from "../server/zab/leader/traffic.ts";
 
 interface Seen {
   zxid: Zxid;

@@ -3,7 +3,7 @@
 // commit what it has only read from its disk.
 
 import { counterOf, type Epoch, epochOf, hex, type Zxid, zxidOf } from "../base/ids.ts";
-import { decodeTxn, type Txn } from "../txn/txn.ts";
+import { decodeTxn, type Txn } from "../codec/txn/txn.ts";
 import type { Cluster, Node } from "./cluster.ts";
 
 export interface HistoryHandler {

@@ -3,9 +3,14 @@
 // one for a server that the membership does not name: it joins with the present members and itself.
 
 import type { Sid } from "../base/ids.ts";
-import { type Config, loadConfig, type Membership, parseMembership } from "../config/config.ts";
-import { memberText } from "../config/dynamic_config.ts";
-import { nextFileOf } from "../config/rewrite.ts";
+import {
+  type Config,
+  loadConfig,
+  type Membership,
+  parseMembership,
+} from "../server/config/config.ts";
+import { memberText } from "../server/config/dynamic_config.ts";
+import { nextFileOf } from "../server/config/rewrite.ts";
 import type { SimStorage } from "./disk.ts";
 import { type QuorumRule, quorumRuleOf } from "./quorum.ts";
 

@@ -5,8 +5,8 @@
 
 import { type DiskObstacle, Fault } from "../base/errors.ts";
 import type { Zxid } from "../base/ids.ts";
-import { resultOf } from "../store/asking.ts";
-import { LOG, SNAPSHOT, TEMPORARY, zxidOfName } from "../store/names.ts";
+import { resultOf } from "../server/store/asking.ts";
+import { LOG, SNAPSHOT, TEMPORARY, zxidOfName } from "../server/store/names.ts";
 import type { Disk, Done, Later, LaterName, Millis } from "../ports.ts";
 import { type CrashOutcome, LOG_HEADER, SimFile } from "./file.ts";
 import { type Begun, type Call, type CallKind, OpenFile } from "./open_file.ts";

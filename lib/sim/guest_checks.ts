@@ -5,15 +5,15 @@
 
 import { Deque } from "../base/deque.ts";
 import { epochOf, hex, type Sid } from "../base/ids.ts";
-import { Input } from "../codec/input.ts";
-import { observersOf, parseMembership, votersOf } from "../config/dynamic_config.ts";
+import { Input } from "../codec/bytes/input.ts";
+import { observersOf, parseMembership, votersOf } from "../server/config/dynamic_config.ts";
 import type { Millis } from "../ports.ts";
-import type { Notification } from "../records/election.ts";
-import { type QuorumPacket, readAckEpoch, readLearnerInfo } from "../records/quorum.ts";
-import { PacketType } from "../txn/opcodes.ts";
-import { readNotification } from "../wire/election.ts";
-import { PacketReader } from "../wire/learner.ts";
-import { dataOf } from "../wire/packets.ts";
+import type { Notification } from "../codec/records/election.ts";
+import { type QuorumPacket, readAckEpoch, readLearnerInfo } from "../codec/records/quorum.ts";
+import { PacketType } from "../codec/txn/opcodes.ts";
+import { readNotification } from "../codec/wire/election.ts";
+import { PacketReader } from "../codec/wire/learner.ts";
+import { dataOf } from "../codec/wire/packets.ts";
 import type { Checks } from "./checks.ts";
 import { CLIENT_NETWORK, CLIENT_PORT, type Cluster, ELECTION_PORT, type Node } from "./cluster.ts";
 import type { GuestMachine } from "./guest_machine.ts";

@@ -2,10 +2,10 @@
 // processes, and its links may be slow.
 
 import { Fault } from "../base/errors.ts";
-import { guestConfig, type GuestOptions } from "../peer/guest/config.ts";
-import { Peer } from "../peer/peer.ts";
+import { guestConfig, type GuestOptions } from "../server/peer/guest/config.ts";
+import { Peer } from "../server/peer/peer.ts";
 import type { Link, Network } from "../ports.ts";
-import { CLOSE_REASONS } from "../server/keeping.ts";
+import { CLOSE_REASONS } from "../server/requests/keeping.ts";
 import type { Cluster } from "./cluster.ts";
 import { SimDisk, SimStorage } from "./disk.ts";
 import { SimNetwork } from "./network.ts";

@@ -3,7 +3,7 @@
 // write a zxid and every znode versions, so the order is in the replies and no search is needed.
 
 import { counterOf, type Zxid } from "../base/ids.ts";
-import type { Stat } from "../records/data.ts";
+import type { Stat } from "../codec/records/data.ts";
 import { name, type Operation } from "./operation.ts";
 
 /** The final state of one register. */

@@ -4,8 +4,8 @@
 // without a reason, and what must be rejected is.
 
 import type { SessionId, Zxid } from "../base/ids.ts";
-import type { Stat } from "../records/data.ts";
-import { ErrorCode, errorName } from "../txn/opcodes.ts";
+import type { Stat } from "../codec/records/data.ts";
+import { ErrorCode, errorName } from "../codec/txn/opcodes.ts";
 import { name, type Operation } from "./operation.ts";
 
 /** A node of the final tree. */

@@ -5,8 +5,8 @@
 // A story that is ended early still mounts its volumes, so that the ensemble can heal.
 
 import { hex } from "../base/ids.ts";
-import { MARK } from "../store/mark.ts";
-import { type History, isAhead } from "../zab/leader/discovery.ts";
+import { MARK } from "../server/store/mark.ts";
+import { type History, isAhead } from "../server/zab/leader/discovery.ts";
 import type { Cluster, Node } from "./cluster.ts";
 import type { SimFile } from "./file.ts";
 import { type Story, until } from "./story.ts";

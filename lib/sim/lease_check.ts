@@ -2,7 +2,7 @@
 // of its leader, or of a quorum (quorum.md 7.15). It takes the times at which the bytes reached the
 // machine, which a stalled server does not know.
 
-import type { Peer } from "../peer/peer.ts";
+import type { Peer } from "../server/peer/peer.ts";
 import type { Millis } from "../ports.ts";
 import {
   type Cluster,

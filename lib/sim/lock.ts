@@ -2,7 +2,7 @@
 // lock for as long as it is connected. Two must never trust it at the same time.
 
 import type { Millis } from "../ports.ts";
-import { ErrorCode } from "../txn/opcodes.ts";
+import { ErrorCode } from "../codec/txn/opcodes.ts";
 import type { SimClient } from "./workload.ts";
 import type { SimRandom, World } from "./world.ts";
 

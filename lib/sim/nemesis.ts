@@ -2,7 +2,7 @@
 // when. It causes only faults that an ensemble must survive; the profile decides which kinds are
 // frequent. Every fault has a number, so that a failing run can be repeated without some of them.
 
-import { filesOf, LOG, SNAPSHOT } from "../store/names.ts";
+import { filesOf, LOG, SNAPSHOT } from "../server/store/names.ts";
 import { GOOD_DISK, SimDisk } from "./disk.ts";
 import type { Cluster, Node } from "./cluster.ts";
 import { runInFits } from "./fits.ts";

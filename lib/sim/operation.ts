@@ -5,7 +5,7 @@
 import type { SessionId, Zxid } from "../base/ids.ts";
 import type { Reply } from "../client/session.ts";
 import type { Millis } from "../ports.ts";
-import type { Stat } from "../records/data.ts";
+import type { Stat } from "../codec/records/data.ts";
 
 /** One operation from its request to its reply, as a client sees it. */
 export interface Operation {

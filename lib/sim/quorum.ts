@@ -1,6 +1,6 @@
 // Which voters are a quorum according to the settings of a run: more than half of them; with
 // groups, more than half of the groups that have a weight, each by more than half of its weight.
-// The checks use this file, so it must be independent of the members' own lib/zab/quorums.ts.
+// The checks use this file, so it must be independent of the members' own lib/server/zab/quorums.ts.
 //
 // Must agree with Java's QuorumMaj and QuorumHierarchical.
 

@@ -4,8 +4,8 @@
 
 import type { Sid, Zxid } from "../base/ids.ts";
 import type { Millis } from "../ports.ts";
-import type { ReconfigAsked } from "../server/request.ts";
-import { errorName } from "../txn/opcodes.ts";
+import type { ReconfigAsked } from "../server/requests/request.ts";
+import { errorName } from "../codec/txn/opcodes.ts";
 import { type Cluster, memberLine, MOVED_QUORUM_PORT, type Node, QUORUM_PORT } from "./cluster.ts";
 import type { SimClient } from "./workload.ts";
 import type { SimRandom, World } from "./world.ts";

@@ -36,7 +36,7 @@ import {
 import { SimClient } from "./workload.ts";
 import { World } from "./world.ts";
 import { hex, zxidOf } from "../base/ids.ts";
-import { expiryRequest } from "../server/request.ts";
+import { expiryRequest } from "../server/requests/request.ts";
 
 export interface RunOptions {
   readonly seed: number;

@@ -3,8 +3,8 @@
 
 import { Fault } from "../base/errors.ts";
 import type { Zxid } from "../base/ids.ts";
-import { join } from "../store/names.ts";
-import { isNewEpochZxid } from "../zab/serving/catch_up.ts";
+import { join } from "../server/store/names.ts";
+import { isNewEpochZxid } from "../server/zab/serving/catch_up.ts";
 import type { Cluster, Node } from "./cluster.ts";
 import type { ScriptClient } from "./script_client.ts";
 import { DATA } from "./script_disk.ts";

@@ -6,12 +6,17 @@ import type { Fault } from "../base/errors.ts";
 import { hex } from "../base/ids.ts";
 import { ClientSession, type Reply } from "../client/session.ts";
 import { type LinkLoss, SessionLink } from "../client/session_link.ts";
-import type { Output } from "../codec/output.ts";
+import type { Output } from "../codec/bytes/output.ts";
 import type { Millis } from "../ports.ts";
-import * as records from "../records/client.ts";
-import { readStat } from "../records/data.ts";
-import { errorName, OpCode } from "../txn/opcodes.ts";
-import { type MultiPart, partHeader, readMultiResponse, writeMultiRequest } from "../wire/multi.ts";
+import * as records from "../codec/records/client.ts";
+import { readStat } from "../codec/records/data.ts";
+import { errorName, OpCode } from "../codec/txn/opcodes.ts";
+import {
+  type MultiPart,
+  partHeader,
+  readMultiResponse,
+  writeMultiRequest,
+} from "../codec/wire/multi.ts";
 import { CLIENT_PORT, type Cluster, type Node } from "./cluster.ts";
 import { SimNetwork } from "./network.ts";
 import { beginOperation, endOperation, type Operation } from "./operation.ts";

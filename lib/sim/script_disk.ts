@@ -4,14 +4,14 @@
 
 import { adler32, ADLER32_START } from "../base/adler32.ts";
 import { counterOf, epochOf, hex, type Zxid, zxidOf } from "../base/ids.ts";
-import { Output } from "../codec/output.ts";
-import { writeFileHeader } from "../records/disk.ts";
-import { LOG_MAGIC, LOG_VERSION, RECORD_END } from "../store/log/reader.ts";
-import { join, logName } from "../store/names.ts";
-import { SnapshotWriter } from "../store/snapshot/writer.ts";
-import { Tree } from "../tree/tree.ts";
-import { OpCode } from "../txn/opcodes.ts";
-import { makeTxn, type Txn } from "../txn/txn.ts";
+import { Output } from "../codec/bytes/output.ts";
+import { writeFileHeader } from "../codec/records/disk.ts";
+import { LOG_MAGIC, LOG_VERSION, RECORD_END } from "../server/store/log/reader.ts";
+import { join, logName } from "../server/store/names.ts";
+import { SnapshotWriter } from "../server/store/snapshot/writer.ts";
+import { Tree } from "../server/tree/tree.ts";
+import { OpCode } from "../codec/txn/opcodes.ts";
+import { makeTxn, type Txn } from "../codec/txn/txn.ts";
 import { SimDisk, type SimStorage } from "./disk.ts";
 import { Process } from "./world.ts";
 

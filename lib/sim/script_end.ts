@@ -3,9 +3,9 @@
 // for clients that a script controls.
 
 import { hex } from "../base/ids.ts";
-import { Input } from "../codec/input.ts";
-import { Output } from "../codec/output.ts";
-import { readStat } from "../records/data.ts";
+import { Input } from "../codec/bytes/input.ts";
+import { Output } from "../codec/bytes/output.ts";
+import { readStat } from "../codec/records/data.ts";
 import type { Node } from "./cluster.ts";
 import { type FinalState, judge } from "./history.ts";
 import { type EndNode, judgeLost } from "./history_effects.ts";

@@ -3,12 +3,12 @@
 // notifications of elections are omitted, because there are many and they say little.
 
 import { epochOf, hex, type Zxid } from "../base/ids.ts";
-import { Input } from "../codec/input.ts";
-import { type QuorumPacket, readAckEpoch, readForwardedHeader } from "../records/quorum.ts";
-import { opName, packetName, PacketType } from "../txn/opcodes.ts";
-import { type Txn, txnName } from "../txn/txn.ts";
-import { PacketReader } from "../wire/learner.ts";
-import { dataOf, PROBE_SESSION, txnOf } from "../wire/packets.ts";
+import { Input } from "../codec/bytes/input.ts";
+import { type QuorumPacket, readAckEpoch, readForwardedHeader } from "../codec/records/quorum.ts";
+import { opName, packetName, PacketType } from "../codec/txn/opcodes.ts";
+import { type Txn, txnName } from "../codec/txn/txn.ts";
+import { PacketReader } from "../codec/wire/learner.ts";
+import { dataOf, PROBE_SESSION, txnOf } from "../codec/wire/packets.ts";
 import { type Cluster, isLearnerPort, type Node } from "./cluster.ts";
 import type { SimLink } from "./network.ts";
 

@@ -2,13 +2,13 @@
 // seen. It decides which servers the promises bind: zkpeers and guests do make them, Java servers do not.
 
 import { type Epoch, epochOf, type SessionId } from "../base/ids.ts";
-import { Input } from "../codec/input.ts";
-import { Peer } from "../peer/peer.ts";
+import { Input } from "../codec/bytes/input.ts";
+import { Peer } from "../server/peer/peer.ts";
 import type { Millis } from "../ports.ts";
-import { readReplyHeader, type ReplyHeader } from "../records/client.ts";
-import { ErrorCode, Xid } from "../txn/opcodes.ts";
-import { readConnectRequest, readConnectResponse } from "../wire/client.ts";
-import { FrameSplitter } from "../wire/frames.ts";
+import { readReplyHeader, type ReplyHeader } from "../codec/records/client.ts";
+import { ErrorCode, Xid } from "../codec/txn/opcodes.ts";
+import { readConnectRequest, readConnectResponse } from "../codec/wire/client.ts";
+import { FrameSplitter } from "../codec/wire/frames.ts";
 import { CLIENT_NETWORK, type Cluster, type Node } from "./cluster.ts";
 import { CommittedHistory } from "./committed_history.ts";
 import type { SimLink } from "./network.ts";

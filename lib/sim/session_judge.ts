@@ -9,8 +9,8 @@
 
 import { hex, type SessionId, type Zxid } from "../base/ids.ts";
 import type { Millis } from "../ports.ts";
-import { OpCode, Xid } from "../txn/opcodes.ts";
-import { isRefusedMulti, type Txn } from "../txn/txn.ts";
+import { OpCode, Xid } from "../codec/txn/opcodes.ts";
+import { isRefusedMulti, type Txn } from "../codec/txn/txn.ts";
 
 /** The replies to pings and to setWatches have no body, so they tell nothing of earlier writes. */
 export const showsState = (xid: number): boolean => xid !== Xid.ping && xid !== Xid.setWatches;

@@ -3,10 +3,10 @@
 
 import type { Zxid } from "../base/ids.ts";
 import type { ClientSession, Reply, WatchKind } from "../client/session.ts";
-import type { Output } from "../codec/output.ts";
-import * as records from "../records/client.ts";
-import type { Stat } from "../records/data.ts";
-import { ErrorCode, OpCode } from "../txn/opcodes.ts";
+import type { Output } from "../codec/bytes/output.ts";
+import * as records from "../codec/records/client.ts";
+import type { Stat } from "../codec/records/data.ts";
+import { ErrorCode, OpCode } from "../codec/txn/opcodes.ts";
 import { type Change, type OnceKind, Watching } from "./watching.ts";
 
 type Ask = (op: number, write: (out: Output) => void, done: (reply: Reply) => void) => void;

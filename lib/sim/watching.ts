@@ -3,7 +3,7 @@
 // a watch (client.md 6). workload.ts decides what is watched.
 
 import { hex, type Zxid } from "../base/ids.ts";
-import type { Stat } from "../records/data.ts";
+import type { Stat } from "../codec/records/data.ts";
 
 /** Types of events, as on the wire. */
 export const Change = { created: 1, deleted: 2, data: 3, children: 4 } as const;

@@ -4,7 +4,7 @@
 
 import { Fault, isFault } from "../base/errors.ts";
 import type { HttpExchange } from "../ports.ts";
-import { nearest } from "../text/nearest.ts";
+import { nearest } from "../base/text/nearest.ts";
 import type { Orders, TestbedState } from "./orders.ts";
 
 /** The arguments of an order. */

@@ -3,11 +3,11 @@
 // connections.
 
 import { addressText } from "../base/address.ts";
-import type { Config } from "../config/config.ts";
-import type { Peer, PeerPorts } from "../peer/peer.ts";
+import type { Config } from "../server/config/config.ts";
+import type { Peer, PeerPorts } from "../server/peer/peer.ts";
 import type { Trace } from "../ports.ts";
-import type { RoleName } from "../server/request.ts";
-import { hostPorts } from "../wiring/host_ports.ts";
+import type { RoleName } from "../server/requests/request.ts";
+import { hostPorts } from "../host/wiring/host_ports.ts";
 import type { ChosenPorts } from "./chosen_ports.ts";
 import { ClientLinks } from "./client_links.ts";
 import type { Folder } from "./folder.ts";

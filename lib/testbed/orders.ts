@@ -2,7 +2,7 @@
 
 import type { SessionId } from "../base/ids.ts";
 import type { Millis } from "../ports.ts";
-import type { RoleName } from "../server/request.ts";
+import type { RoleName } from "../server/requests/request.ts";
 
 /** One member in a {@link TestbedState}. */
 export interface TestbedMember {

@@ -3,8 +3,8 @@
 // client gets: it would not expect them.
 
 import { concat } from "@std/bytes";
-import { Output } from "../codec/output.ts";
-import { OpCode, Xid } from "../txn/opcodes.ts";
+import { Output } from "../codec/bytes/output.ts";
+import { OpCode, Xid } from "../codec/txn/opcodes.ts";
 
 const LENGTH_BYTES = 4;
 

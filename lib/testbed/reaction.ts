@@ -2,7 +2,7 @@
 // are a quorum have a leader and all follow it, and whether the others know that they are alone.
 
 import type { Sid } from "../base/ids.ts";
-import { Quorums } from "../zab/quorums.ts";
+import { Quorums } from "../server/zab/quorums.ts";
 import type { TestMember } from "./member.ts";
 import type { MemberLinks } from "./member_links.ts";
 

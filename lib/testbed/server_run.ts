@@ -2,10 +2,10 @@
 // that.
 
 import type { Fault } from "../base/errors.ts";
-import type { Config } from "../config/config.ts";
-import { Peer, type PeerPorts } from "../peer/peer.ts";
-import { dirsOfConfig } from "../wiring/folder_check.ts";
-import { refuseJavaServer } from "../wiring/java_servers.ts";
+import type { Config } from "../server/config/config.ts";
+import { Peer, type PeerPorts } from "../server/peer/peer.ts";
+import { dirsOfConfig } from "../host/wiring/folder_check.ts";
+import { refuseJavaServer } from "../host/wiring/java_servers.ts";
 
 export interface BoundPorts {
   readonly port: number;

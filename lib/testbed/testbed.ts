@@ -8,7 +8,7 @@ import { hex, parseId, type SessionId } from "../base/ids.ts";
 import { HostClock } from "../host/clock.ts";
 import { HostHttp } from "../host/net/http.ts";
 import type { Address, Closable, Millis } from "../ports.ts";
-import { expiryRequest, LOCAL } from "../server/request.ts";
+import { expiryRequest, LOCAL } from "../server/requests/request.ts";
 import { answer } from "./control.ts";
 import { removeFolder } from "./folder.ts";
 import type { Surroundings, TestMember } from "./member.ts";

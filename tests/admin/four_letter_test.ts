@@ -3,14 +3,18 @@
 import { Buffer } from "node:buffer";
 import assert from "node:assert/strict";
 import { describe } from "node:test";
-import { type AdminView, allowedWords, FourLetterWords } from "../../lib/admin/four_letter.ts";
-import { buildDate, javaDate, javaDouble } from "../../lib/admin/java_text.ts";
-import { METRIC_KINDS } from "../../lib/admin/metric_names.ts";
-import { Metrics, PercentileSummary } from "../../lib/admin/metrics.ts";
-import { DEFAULT_AUTH } from "../../lib/auth/mod.ts";
-import * as records from "../../lib/records/client.ts";
+import {
+  type AdminView,
+  allowedWords,
+  FourLetterWords,
+} from "../../lib/server/admin/four_letter.ts";
+import { buildDate, javaDate, javaDouble } from "../../lib/server/admin/java_text.ts";
+import { METRIC_KINDS } from "../../lib/server/admin/metric_names.ts";
+import { Metrics, PercentileSummary } from "../../lib/server/admin/metrics.ts";
+import { DEFAULT_AUTH } from "../../lib/server/auth/mod.ts";
+import * as records from "../../lib/codec/records/client.ts";
 import { defaultServerOptions } from "../support/fakes/options.ts";
-import { OpCode } from "../../lib/txn/opcodes.ts";
+import { OpCode } from "../../lib/codec/txn/opcodes.ts";
 import { isBrisk } from "../support/brisk.ts";
 import { FakeLearner } from "../support/fakes/learner.ts";
 import { FakeServer, OPEN } from "../support/fakes/server.ts";

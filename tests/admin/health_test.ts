@@ -3,16 +3,16 @@
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { servingFacts } from "../../lib/admin/facts.ts";
-import { healthOf, mayStop } from "../../lib/admin/health.ts";
-import { lagOf } from "../../lib/admin/sight.ts";
-import { statusOf } from "../../lib/admin/status.ts";
-import { skippedChecks } from "../../lib/admin/unknowns.ts";
-import { parseMembership } from "../../lib/config/dynamic_config.ts";
-import { FlushTimes } from "../../lib/remote/flush_times.ts";
-import { votersText } from "../../lib/remote/identity.ts";
-import { unknownMember } from "../../lib/remote/probe.ts";
-import { QuorumRule } from "../../lib/zab/quorums.ts";
+import { servingFacts } from "../../lib/server/admin/facts.ts";
+import { healthOf, mayStop } from "../../lib/server/admin/health.ts";
+import { lagOf } from "../../lib/server/admin/sight.ts";
+import { statusOf } from "../../lib/server/admin/status.ts";
+import { skippedChecks } from "../../lib/server/admin/unknowns.ts";
+import { parseMembership } from "../../lib/server/config/dynamic_config.ts";
+import { FlushTimes } from "../../lib/tools/remote/flush_times.ts";
+import { votersText } from "../../lib/tools/remote/identity.ts";
+import { unknownMember } from "../../lib/tools/remote/probe.ts";
+import { QuorumRule } from "../../lib/server/zab/quorums.ts";
 import { outlook } from "../support/fakes/outlooks.ts";
 import { Seeded } from "../support/generate.ts";
 

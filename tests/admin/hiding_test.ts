@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { it } from "node:test";
-import { namesBelow, whyHidden, whyShutOut } from "../../lib/admin/hiding.ts";
+import { namesBelow, whyHidden, whyShutOut } from "../../lib/server/admin/hiding.ts";
 import { acl } from "../support/data/tree_txns.ts";
 
 const READ_ONLY = { hasProtectedZnodes: true };

@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, it } from "node:test";
-import { METRIC_KINDS } from "../../lib/admin/metric_names.ts";
+import { METRIC_KINDS } from "../../lib/server/admin/metric_names.ts";
 
 const root = new URL("../../", import.meta.url).pathname;
 const sources = readdirSync(join(root, "lib"), { recursive: true })

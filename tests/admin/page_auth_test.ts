@@ -2,9 +2,9 @@
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { mayListRoot, originRefusal, refusalOf } from "../../lib/admin/page_auth.ts";
-import { ROUTES } from "../../lib/admin/routes.ts";
-import { DEFAULT_AUTH, digestIdOf } from "../../lib/auth/mod.ts";
+import { mayListRoot, originRefusal, refusalOf } from "../../lib/server/admin/page_auth.ts";
+import { ROUTES } from "../../lib/server/admin/routes.ts";
+import { DEFAULT_AUTH, digestIdOf } from "../../lib/server/auth/mod.ts";
 
 const entry = (scheme, id, perms = 31) => ({ perms, id: { scheme, id } });
 const ANYONE = [entry("world", "anyone")];

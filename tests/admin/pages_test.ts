@@ -3,15 +3,20 @@
 
 import assert from "node:assert/strict";
 import { describe } from "node:test";
-import { FourLetterWords } from "../../lib/admin/four_letter.ts";
-import { fields, jsonText } from "../../lib/admin/json.ts";
-import { Metrics } from "../../lib/admin/metrics.ts";
-import type { MemberView, PagesView } from "../../lib/admin/page_views.ts";
-import { AdminPages } from "../../lib/admin/pages.ts";
-import { type Page, type PageRequest, type PagesOptions, ROUTES } from "../../lib/admin/routes.ts";
-import { DEFAULT_AUTH } from "../../lib/auth/mod.ts";
-import { withoutSecrets } from "../../lib/config/secrets.ts";
-import { OpCode } from "../../lib/txn/opcodes.ts";
+import { FourLetterWords } from "../../lib/server/admin/four_letter.ts";
+import { fields, jsonText } from "../../lib/server/admin/json.ts";
+import { Metrics } from "../../lib/server/admin/metrics.ts";
+import type { MemberView, PagesView } from "../../lib/server/admin/page_views.ts";
+import { AdminPages } from "../../lib/server/admin/pages.ts";
+import {
+  type Page,
+  type PageRequest,
+  type PagesOptions,
+  ROUTES,
+} from "../../lib/server/admin/routes.ts";
+import { DEFAULT_AUTH } from "../../lib/server/auth/mod.ts";
+import { withoutSecrets } from "../../lib/server/config/secrets.ts";
+import { OpCode } from "../../lib/codec/txn/opcodes.ts";
 import { FakeServer, OPEN } from "../support/fakes/server.ts";
 import { it } from "../support/fakes/story.ts";
 

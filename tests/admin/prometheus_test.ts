@@ -2,8 +2,8 @@
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { Metrics } from "../../lib/admin/metrics.ts";
-import { prometheusText } from "../../lib/admin/prometheus.ts";
+import { Metrics } from "../../lib/server/admin/metrics.ts";
+import { prometheusText } from "../../lib/server/admin/prometheus.ts";
 
 const ALL = new Set();
 const textOf = (

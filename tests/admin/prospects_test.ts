@@ -2,8 +2,8 @@
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { flawFindings, notChecked, whyNoSuccession } from "../../lib/admin/next_election.ts";
-import { obstacleOf } from "../../lib/admin/prospects.ts";
+import { flawFindings, notChecked, whyNoSuccession } from "../../lib/server/admin/next_election.ts";
+import { obstacleOf } from "../../lib/server/admin/prospects.ts";
 import { flaw, majorityOf, outlook, seenMember } from "../support/fakes/outlooks.ts";
 
 describe("the voters that remain", () => {

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { VERSION, ZOOKEEPER_VERSION } from "../../lib/base/version.ts";
-import { readFacts } from "../../lib/remote/facts.ts";
+import { readFacts } from "../../lib/tools/remote/facts.ts";
 import { becomes, findableEnsemble, runStatus } from "../support/status.ts";
 
 describe("the version of a member", () => {

@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
 import { describe, test } from "node:test";
 import { isFault } from "../../lib/base/errors.ts";
-import { isDistinguishedName } from "../../lib/auth/distinguished_name.ts";
+import { isDistinguishedName } from "../../lib/server/auth/distinguished_name.ts";
 import {
   authenticate,
   type AuthOptions,
@@ -25,8 +25,8 @@ import {
   userNameOf,
   withIds,
   x509Ids,
-} from "../../lib/auth/mod.ts";
-import type { ACL, Id } from "../../lib/records/data.ts";
+} from "../../lib/server/auth/mod.ts";
+import type { ACL, Id } from "../../lib/codec/records/data.ts";
 import { isBrisk } from "../support/brisk.ts";
 
 const bytes = (text: string) => new TextEncoder().encode(text);

@@ -3,8 +3,8 @@
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { clientName, memberName, parseNameRules } from "../../lib/auth/kerberos_names.ts";
-import { KerberosAcceptor, KerberosInitiator } from "../../lib/auth/mechanism.ts";
+import { clientName, memberName, parseNameRules } from "../../lib/server/auth/kerberos_names.ts";
+import { KerberosAcceptor, KerberosInitiator } from "../../lib/server/auth/mechanism.ts";
 import { Fault } from "../../lib/base/errors.ts";
 import { GssLibrary } from "../../lib/host/gssapi.ts";
 

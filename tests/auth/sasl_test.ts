@@ -4,7 +4,7 @@
 import { Buffer } from "node:buffer";
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { DigestAcceptor } from "../../lib/auth/mechanism.ts";
+import { DigestAcceptor } from "../../lib/server/auth/mechanism.ts";
 import {
   answerChallenge,
   checkResponse,
@@ -12,7 +12,7 @@ import {
   digestChallenge,
   isProof,
   nonceText,
-} from "../../lib/auth/sasl.ts";
+} from "../../lib/server/auth/sasl.ts";
 import { digestResponse } from "../support/clients/digest_md5.ts";
 
 const bytes = (text) => new Uint8Array(Buffer.from(text));

@@ -3,8 +3,8 @@
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { beginningSteps } from "../../lib/backup/beginning.ts";
-import { recordLoss, recordUncompared } from "../../lib/backup/losses.ts";
+import { beginningSteps } from "../../lib/tools/backup/beginning.ts";
+import { recordLoss, recordUncompared } from "../../lib/tools/backup/losses.ts";
 import { atOnce } from "../../lib/base/steps.ts";
 import { createPart, deletePart, txnOf } from "../support/data/tree_txns.ts";
 import { BUG, DISK_FAULT, numberOf, saved, treeAt, zxidOf } from "./folders.ts";

@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { find, noteMissingLogs, rangesIn, rangesOf } from "../../lib/backup/contents.ts";
+import { find, noteMissingLogs, rangesIn, rangesOf } from "../../lib/tools/backup/contents.ts";
 import { breakDisk, DISK_FAULT, numberOf, saved, zxidOf } from "./folders.ts";
 
 describe("the ranges of saved data", () => {

@@ -2,14 +2,14 @@
 
 import assert from "node:assert/strict";
 import { it } from "node:test";
-import { gapsSince, lastFalls } from "../../lib/backup/deletions.ts";
-import { endsEarly } from "../../lib/backup/gaps.ts";
-import { placeOf } from "../../lib/backup/place_of_state.ts";
+import { gapsSince, lastFalls } from "../../lib/tools/backup/deletions.ts";
+import { endsEarly } from "../../lib/tools/backup/gaps.ts";
+import { placeOf } from "../../lib/tools/backup/place_of_state.ts";
 import { atOnce } from "../../lib/base/steps.ts";
-import { filesOf, logName } from "../../lib/store/names.ts";
-import { SnapshotWriter } from "../../lib/store/snapshot/writer.ts";
-import { OpCode } from "../../lib/txn/opcodes.ts";
-import { DIGEST_VERSION, makeTxn } from "../../lib/txn/txn.ts";
+import { filesOf, logName } from "../../lib/server/store/names.ts";
+import { SnapshotWriter } from "../../lib/server/store/snapshot/writer.ts";
+import { OpCode } from "../../lib/codec/txn/opcodes.ts";
+import { DIGEST_VERSION, makeTxn } from "../../lib/codec/txn/txn.ts";
 import { treeAfter } from "../support/data/store_open.ts";
 import {
   createPart,

@@ -2,8 +2,8 @@
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { contradiction, newestWrite } from "../../lib/backup/descent.ts";
-import { Tree } from "../../lib/tree/tree.ts";
+import { contradiction, newestWrite } from "../../lib/tools/backup/descent.ts";
+import { Tree } from "../../lib/server/tree/tree.ts";
 import {
   bytes,
   createPart,

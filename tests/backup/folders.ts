@@ -8,14 +8,14 @@
 //   to=50  acceptedEpoch=2       a field of covers.json; an epoch file
 
 import assert from "node:assert/strict";
-import { historiesIn } from "../../lib/backup/histories.ts";
+import { historiesIn } from "../../lib/tools/backup/histories.ts";
 import { Fault } from "../../lib/base/errors.ts";
 import { hex } from "../../lib/base/ids.ts";
-import { LOG_HEADER_SIZE } from "../../lib/store/log/reader.ts";
-import { LogWriter } from "../../lib/store/log/writer.ts";
-import { hexOf } from "../../lib/store/names.ts";
-import { SnapshotWriter } from "../../lib/store/snapshot/writer.ts";
-import { DIGEST_VERSION, makeTxn } from "../../lib/txn/txn.ts";
+import { LOG_HEADER_SIZE } from "../../lib/server/store/log/reader.ts";
+import { LogWriter } from "../../lib/server/store/log/writer.ts";
+import { hexOf } from "../../lib/server/store/names.ts";
+import { SnapshotWriter } from "../../lib/server/store/snapshot/writer.ts";
+import { DIGEST_VERSION, makeTxn } from "../../lib/codec/txn/txn.ts";
 import { newDisk, treeAfter } from "../support/data/store_open.ts";
 import { bytes, createPart, txnOf } from "../support/data/tree_txns.ts";
 

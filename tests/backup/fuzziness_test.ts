@@ -2,14 +2,14 @@
 
 import assert from "node:assert/strict";
 import { it } from "node:test";
-import { fuzzinessOf } from "../../lib/backup/fuzziness.ts";
-import { historiesIn } from "../../lib/backup/histories.ts";
-import { rebuildSteps } from "../../lib/backup/rebuild.ts";
-import { stateSteps } from "../../lib/backup/state.ts";
+import { fuzzinessOf } from "../../lib/tools/backup/fuzziness.ts";
+import { historiesIn } from "../../lib/tools/backup/histories.ts";
+import { rebuildSteps } from "../../lib/tools/backup/rebuild.ts";
+import { stateSteps } from "../../lib/tools/backup/state.ts";
 import { atOnce } from "../../lib/base/steps.ts";
-import { SnapshotWriter } from "../../lib/store/snapshot/writer.ts";
-import { OpCode } from "../../lib/txn/opcodes.ts";
-import { makeTxn } from "../../lib/txn/txn.ts";
+import { SnapshotWriter } from "../../lib/server/store/snapshot/writer.ts";
+import { OpCode } from "../../lib/codec/txn/opcodes.ts";
+import { makeTxn } from "../../lib/codec/txn/txn.ts";
 import { describe as describeTree, silent } from "../support/data/store_kit.ts";
 import { diskWith, isCorrupt, treeAfter } from "../support/data/store_open.ts";
 import {

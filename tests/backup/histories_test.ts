@@ -2,14 +2,14 @@
 
 import assert from "node:assert/strict";
 import { it } from "node:test";
-import { rangesIn } from "../../lib/backup/contents.ts";
-import { epochAfter, looksRestored } from "../../lib/backup/epoch.ts";
+import { rangesIn } from "../../lib/tools/backup/contents.ts";
+import { epochAfter, looksRestored } from "../../lib/tools/backup/epoch.ts";
 import {
   historiesBeside,
   historiesIn,
   readCovers,
   writeCovers,
-} from "../../lib/backup/histories.ts";
+} from "../../lib/tools/backup/histories.ts";
 import { bytes } from "../support/data/tree_txns.ts";
 import { breakDisk, DISK_FAULT, saved, zxidOf } from "./folders.ts";
 

@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { it } from "node:test";
-import { LogFiles } from "../../lib/backup/log_files.ts";
+import { LogFiles } from "../../lib/tools/backup/log_files.ts";
 import { MemoryDisk } from "../support/fakes/memory_disk.ts";
 import { txnsOf } from "./folders.ts";
 import { Time } from "./time.ts";

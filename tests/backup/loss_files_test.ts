@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import * as losses from "../../lib/backup/losses.ts";
+import * as losses from "../../lib/tools/backup/losses.ts";
 import { bytes, text } from "../support/data/tree_txns.ts";
 import { saved } from "./folders.ts";
 

@@ -3,17 +3,17 @@
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { Backup } from "../../lib/backup/backup.ts";
-import { rangesIn, unheard } from "../../lib/backup/contents.ts";
-import { contradiction } from "../../lib/backup/descent.ts";
-import { epochAfter } from "../../lib/backup/epoch.ts";
-import { hasBegun, historiesOf } from "../../lib/backup/histories.ts";
-import { acceptLoss, openLosses } from "../../lib/backup/losses.ts";
-import { rebuildSteps } from "../../lib/backup/rebuild.ts";
-import { finishRemains } from "../../lib/backup/remains.ts";
+import { Backup } from "../../lib/tools/backup/backup.ts";
+import { rangesIn, unheard } from "../../lib/tools/backup/contents.ts";
+import { contradiction } from "../../lib/tools/backup/descent.ts";
+import { epochAfter } from "../../lib/tools/backup/epoch.ts";
+import { hasBegun, historiesOf } from "../../lib/tools/backup/histories.ts";
+import { acceptLoss, openLosses } from "../../lib/tools/backup/losses.ts";
+import { rebuildSteps } from "../../lib/tools/backup/rebuild.ts";
+import { finishRemains } from "../../lib/tools/backup/remains.ts";
 import { atOnce } from "../../lib/base/steps.ts";
 import { World } from "../../lib/sim/world.ts";
-import { Tree } from "../../lib/tree/tree.ts";
+import { Tree } from "../../lib/server/tree/tree.ts";
 import * as txns from "../support/data/tree_txns.ts";
 import { MemoryDisk } from "../support/fakes/memory_disk.ts";
 import { breakDisk, DISK_FAULT, notebook } from "./folders.ts";

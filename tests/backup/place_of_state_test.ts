@@ -2,12 +2,12 @@
 
 import assert from "node:assert/strict";
 import { it } from "node:test";
-import { placeOf } from "../../lib/backup/place_of_state.ts";
+import { placeOf } from "../../lib/tools/backup/place_of_state.ts";
 import { atOnce } from "../../lib/base/steps.ts";
-import { hexOf, logName } from "../../lib/store/names.ts";
-import { SnapshotWriter } from "../../lib/store/snapshot/writer.ts";
-import { DIGEST_VERSION, makeTxn } from "../../lib/txn/txn.ts";
-import { subtreeOf } from "../../lib/undo/saved.ts";
+import { hexOf, logName } from "../../lib/server/store/names.ts";
+import { SnapshotWriter } from "../../lib/server/store/snapshot/writer.ts";
+import { DIGEST_VERSION, makeTxn } from "../../lib/codec/txn/txn.ts";
+import { subtreeOf } from "../../lib/tools/undo/saved.ts";
 import { treeAfter } from "../support/data/store_open.ts";
 import {
   bytes,

@@ -2,10 +2,10 @@
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { rangesIn } from "../../lib/backup/contents.ts";
-import { readCovers } from "../../lib/backup/histories.ts";
-import { Recorder } from "../../lib/backup/recorder.ts";
-import { markAt } from "../../lib/feed/bookmark.ts";
+import { rangesIn } from "../../lib/tools/backup/contents.ts";
+import { readCovers } from "../../lib/tools/backup/histories.ts";
+import { Recorder } from "../../lib/tools/backup/recorder.ts";
+import { markAt } from "../../lib/tools/feed/bookmark.ts";
 import { createPart, txnOf } from "../support/data/tree_txns.ts";
 import { breakDisk, BUG, DISK_FAULT, saved, treeAt } from "./folders.ts";
 import { Time } from "./time.ts";

@@ -2,10 +2,10 @@
 
 import assert from "node:assert/strict";
 import { it } from "node:test";
-import { resumeSteps } from "../../lib/backup/resume.ts";
+import { resumeSteps } from "../../lib/tools/backup/resume.ts";
 import { Fault } from "../../lib/base/errors.ts";
 import { atOnce } from "../../lib/base/steps.ts";
-import { markAt, markOf } from "../../lib/feed/bookmark.ts";
+import { markAt, markOf } from "../../lib/tools/feed/bookmark.ts";
 import { breakDisk, BUG, DISK_FAULT, logOf, saved, stateOf, txnsOf, zxidOf } from "./folders.ts";
 
 const resume = ({ disk, note }) => atOnce(resumeSteps(disk, "/saved", note));

@@ -2,11 +2,11 @@
 
 import assert from "node:assert/strict";
 import { it } from "node:test";
-import { historiesIn } from "../../lib/backup/histories.ts";
-import { salvage } from "../../lib/backup/salvage.ts";
+import { historiesIn } from "../../lib/tools/backup/histories.ts";
+import { salvage } from "../../lib/tools/backup/salvage.ts";
 import { atOnce } from "../../lib/base/steps.ts";
-import { LogReader } from "../../lib/store/log/reader.ts";
-import { SnapshotWriter } from "../../lib/store/snapshot/writer.ts";
+import { LogReader } from "../../lib/server/store/log/reader.ts";
+import { SnapshotWriter } from "../../lib/server/store/snapshot/writer.ts";
 import { silent, Workload } from "../support/data/store_kit.ts";
 import { diskWith, treeAfter } from "../support/data/store_open.ts";
 import { errorPart, txnOf } from "../support/data/tree_txns.ts";

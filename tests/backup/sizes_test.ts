@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { treeBefore } from "../../lib/backup/sizes.ts";
+import { treeBefore } from "../../lib/tools/backup/sizes.ts";
 import { atOnce } from "../../lib/base/steps.ts";
 import { breakDisk, BUG, DISK_FAULT, saved, stateOf, zxidOf } from "./folders.ts";
 

@@ -3,12 +3,12 @@
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { rebuildSteps } from "../../lib/backup/rebuild.ts";
-import { stateSteps } from "../../lib/backup/state.ts";
+import { rebuildSteps } from "../../lib/tools/backup/rebuild.ts";
+import { stateSteps } from "../../lib/tools/backup/state.ts";
 import { atOnce } from "../../lib/base/steps.ts";
-import { filesOf } from "../../lib/store/names.ts";
-import { SnapshotWriter } from "../../lib/store/snapshot/writer.ts";
-import { OpCode } from "../../lib/txn/opcodes.ts";
+import { filesOf } from "../../lib/server/store/names.ts";
+import { SnapshotWriter } from "../../lib/server/store/snapshot/writer.ts";
+import { OpCode } from "../../lib/codec/txn/opcodes.ts";
 import { isCorrupt, treeAfter } from "../support/data/store_open.ts";
 import { createPart, txnOf } from "../support/data/tree_txns.ts";
 import { logOf, saved, stateOf, txnsOf, zxidOf } from "./folders.ts";

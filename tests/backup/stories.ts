@@ -2,8 +2,8 @@
 // `a+/x` creates it, `a=/x` sets it, and with `0^/x` the server removes it as an empty container.
 // `a-/x-/y` is a multi. A number is a pause in ms. The zxids count from 1.
 
-import { Runs } from "../../lib/backup/runs.ts";
-import { OpCode } from "../../lib/txn/opcodes.ts";
+import { Runs } from "../../lib/tools/backup/runs.ts";
+import { OpCode } from "../../lib/codec/txn/opcodes.ts";
 import {
   createPart,
   deletePart,

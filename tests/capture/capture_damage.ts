@@ -1,8 +1,8 @@
 // Recorded captures as frames, and what of their streams a damaged copy still holds: the independent
 // account that the decoder's account is compared with.
 
-import type { CaptureFacts, Decoded, Message } from "../../lib/capture/message.ts";
-import { decodeCapture } from "../../lib/capture/iterate.ts";
+import type { CaptureFacts, Decoded, Message } from "../../lib/tools/capture/message.ts";
+import { decodeCapture } from "../../lib/tools/capture/iterate.ts";
 import { Buffer } from "node:buffer";
 
 import type { Frame } from "./capture_build.ts";

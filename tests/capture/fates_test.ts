@@ -7,9 +7,9 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { describe, it } from "node:test";
-import { Decoder } from "../../lib/capture/decoder.ts";
-import { headlines } from "../../lib/capture/output/findings.ts";
-import { ErrorCode, OpCode, PacketType } from "../../lib/txn/opcodes.ts";
+import { Decoder } from "../../lib/tools/capture/decoder.ts";
+import { headlines } from "../../lib/tools/capture/output/findings.ts";
+import { ErrorCode, OpCode, PacketType } from "../../lib/codec/txn/opcodes.ts";
 import { runHere } from "../support/fakes/io.ts";
 import {
   b32,

@@ -5,7 +5,7 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { after, describe, it } from "node:test";
 import zlib from "node:zlib";
-import { Decoder } from "../../lib/capture/decoder.ts";
+import { Decoder } from "../../lib/tools/capture/decoder.ts";
 import { Merge } from "../../lib/cli/decode/merge.ts";
 import { runHere } from "../support/fakes/io.ts";
 import {

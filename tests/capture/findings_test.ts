@@ -5,11 +5,11 @@ import { createReadStream, readFileSync } from "node:fs";
 import { describe, it } from "node:test";
 import { fileURLToPath } from "node:url";
 import { gunzipSync } from "node:zlib";
-import { Explanations } from "../../lib/capture/incidents/findings/explanations.ts";
-import { added, ROWS_MAX } from "../../lib/capture/incidents/findings/finding.ts";
-import { decodeCapture } from "../../lib/capture/iterate.ts";
-import { filterText, headlines } from "../../lib/capture/output/findings.ts";
-import { PacketType } from "../../lib/txn/opcodes.ts";
+import { Explanations } from "../../lib/tools/capture/incidents/findings/explanations.ts";
+import { added, ROWS_MAX } from "../../lib/tools/capture/incidents/findings/finding.ts";
+import { decodeCapture } from "../../lib/tools/capture/iterate.ts";
+import { filterText, headlines } from "../../lib/tools/capture/output/findings.ts";
+import { PacketType } from "../../lib/codec/txn/opcodes.ts";
 import { runHere } from "../support/fakes/io.ts";
 import {
   b32,

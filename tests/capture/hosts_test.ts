@@ -6,8 +6,8 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, describe, it } from "node:test";
-import { Decoder } from "../../lib/capture/decoder.ts";
-import { ROWS_MAX } from "../../lib/capture/incidents/findings/finding.ts";
+import { Decoder } from "../../lib/tools/capture/decoder.ts";
+import { ROWS_MAX } from "../../lib/tools/capture/incidents/findings/finding.ts";
 import { runHere } from "../support/fakes/io.ts";
 import {
   b32,

@@ -3,18 +3,18 @@
 
 import { describe, it } from "node:test";
 import assert from "node:assert/strict";
-import { Decoder } from "../../lib/capture/decoder.ts";
-import type { Flow } from "../../lib/capture/packets/flows.ts";
-import { Fragments } from "../../lib/capture/packets/fragments.ts";
-import { IpReader } from "../../lib/capture/packets/ip.ts";
-import type { Decoded, Message } from "../../lib/capture/message.ts";
-import { PendingRequests } from "../../lib/capture/protocols/pending.ts";
-import { Report } from "../../lib/capture/output/report.ts";
-import { newPiece } from "../../lib/capture/packets/piece.ts";
-import { MessageStream } from "../../lib/capture/protocols/stream.ts";
-import { TcpReader } from "../../lib/capture/packets/tcp.ts";
-import { Watches } from "../../lib/capture/protocols/watches.ts";
-import { OpCode } from "../../lib/txn/opcodes.ts";
+import { Decoder } from "../../lib/tools/capture/decoder.ts";
+import type { Flow } from "../../lib/tools/capture/packets/flows.ts";
+import { Fragments } from "../../lib/tools/capture/packets/fragments.ts";
+import { IpReader } from "../../lib/tools/capture/packets/ip.ts";
+import type { Decoded, Message } from "../../lib/tools/capture/message.ts";
+import { PendingRequests } from "../../lib/tools/capture/protocols/pending.ts";
+import { Report } from "../../lib/tools/capture/output/report.ts";
+import { newPiece } from "../../lib/tools/capture/packets/piece.ts";
+import { MessageStream } from "../../lib/tools/capture/protocols/stream.ts";
+import { TcpReader } from "../../lib/tools/capture/packets/tcp.ts";
+import { Watches } from "../../lib/tools/capture/protocols/watches.ts";
+import { OpCode } from "../../lib/codec/txn/opcodes.ts";
 import { isBrisk } from "../support/brisk.ts";
 import {
   b32,

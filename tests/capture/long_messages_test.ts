@@ -4,8 +4,8 @@
 import assert from "node:assert/strict";
 import { Buffer } from "node:buffer";
 import { describe, it } from "node:test";
-import { findingsText } from "../../lib/capture/output/findings.ts";
-import { OpCode } from "../../lib/txn/opcodes.ts";
+import { findingsText } from "../../lib/tools/capture/output/findings.ts";
+import { OpCode } from "../../lib/codec/txn/opcodes.ts";
 import { b32, Conversation, pcapFile, put, seeded } from "./capture_build.ts";
 import { decodeAll } from "./capture_damage.ts";
 

@@ -4,9 +4,9 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { describe, it } from "node:test";
 import { gunzipSync } from "node:zlib";
-import { Decoder } from "../../lib/capture/decoder.ts";
-import { skippedText } from "../../lib/capture/packets/link.ts";
-import { CaptureReader } from "../../lib/capture/packets/pcap.ts";
+import { Decoder } from "../../lib/tools/capture/decoder.ts";
+import { skippedText } from "../../lib/tools/capture/packets/link.ts";
+import { CaptureReader } from "../../lib/tools/capture/packets/pcap.ts";
 import {
   b16,
   b32,

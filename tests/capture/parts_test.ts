@@ -2,11 +2,11 @@
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { bulkOf, PART_HEADER, requestParts } from "../../lib/capture/protocols/parts.ts";
+import { bulkOf, PART_HEADER, requestParts } from "../../lib/tools/capture/protocols/parts.ts";
 import { part } from "../../lib/client/parts.ts";
-import { Output } from "../../lib/codec/output.ts";
-import { OpCode, opName } from "../../lib/txn/opcodes.ts";
-import { partHeader, writeMultiRequest } from "../../lib/wire/multi.ts";
+import { Output } from "../../lib/codec/bytes/output.ts";
+import { OpCode, opName } from "../../lib/codec/txn/opcodes.ts";
+import { partHeader, writeMultiRequest } from "../../lib/codec/wire/multi.ts";
 import { b32, Conversation, HELLO, pcapFile, put, WELCOME } from "./capture_build.ts";
 import { decodeAll } from "./capture_damage.ts";
 

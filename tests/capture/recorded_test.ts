@@ -4,9 +4,9 @@
 import { Buffer } from "node:buffer";
 import { describe, it } from "node:test";
 import assert from "node:assert/strict";
-import { spansOf } from "../../lib/capture/output/fields.ts";
-import type { Incident, Message } from "../../lib/capture/message.ts";
-import { errorName } from "../../lib/txn/opcodes.ts";
+import { spansOf } from "../../lib/tools/capture/output/fields.ts";
+import type { Incident, Message } from "../../lib/tools/capture/message.ts";
+import { errorName } from "../../lib/codec/txn/opcodes.ts";
 import { Conversation, type Damage, damage, DAMAGES, pcapFile } from "./capture_build.ts";
 import {
   type Account,

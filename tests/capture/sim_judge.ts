@@ -1,7 +1,7 @@
 // Holds the findings about a simulated run against what really happened in it.
 
 import assert from "node:assert/strict";
-import { headlines } from "../../lib/capture/output/findings.ts";
+import { headlines } from "../../lib/tools/capture/output/findings.ts";
 import { decodeAll } from "./capture_damage.ts";
 import { FAULTS, recordedRun } from "./sim_run.ts";
 

@@ -1,9 +1,13 @@
 // Records the links of a simulated ensemble as packets. It adds what TCP would do: it acknowledges
 // what arrives, repeats what does not, and resets what comes after a close.
 
-import { ACK, FIN, RST, SYN } from "../../lib/capture/packets/ip.ts";
-import { TcpPackets, writePcapHeader, writePcapPacket } from "../../lib/capture/packets/write.ts";
-import { Output } from "../../lib/codec/output.ts";
+import { ACK, FIN, RST, SYN } from "../../lib/tools/capture/packets/ip.ts";
+import {
+  TcpPackets,
+  writePcapHeader,
+  writePcapPacket,
+} from "../../lib/tools/capture/packets/write.ts";
+import { Output } from "../../lib/codec/bytes/output.ts";
 
 const MSS = 1448;
 const FIRST_REPEAT_MS = 200;

@@ -3,9 +3,9 @@
 
 import { describe, it } from "node:test";
 import assert from "node:assert/strict";
-import { toJsonl } from "../../lib/capture/output/json.ts";
-import type { Message, SessionIncident } from "../../lib/capture/message.ts";
-import { OpCode } from "../../lib/txn/opcodes.ts";
+import { toJsonl } from "../../lib/tools/capture/output/json.ts";
+import type { Message, SessionIncident } from "../../lib/tools/capture/message.ts";
+import { OpCode } from "../../lib/codec/txn/opcodes.ts";
 import { b32, Conversation, HELLO, merged, pcapFile, put, WELCOME } from "./capture_build.ts";
 import { decodeAll } from "./capture_damage.ts";
 

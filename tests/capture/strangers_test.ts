@@ -5,7 +5,7 @@ import { describe, it } from "node:test";
 import assert from "node:assert/strict";
 import { Duplex } from "node:stream";
 import { connect } from "node:tls";
-import type { Message, TlsIncident } from "../../lib/capture/message.ts";
+import type { Message, TlsIncident } from "../../lib/tools/capture/message.ts";
 import {
   b16,
   b32,

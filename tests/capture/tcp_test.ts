@@ -3,12 +3,12 @@
 import { describe, it } from "node:test";
 import assert from "node:assert/strict";
 import { gzipSync } from "node:zlib";
-import { linkEndOf } from "../../lib/capture/incidents/findings/link_end.ts";
-import { IpReader } from "../../lib/capture/packets/ip.ts";
-import { CaptureReader, gunzip, isGzip } from "../../lib/capture/packets/pcap.ts";
-import { type LossReason, TCP_LIMITS, TcpReader } from "../../lib/capture/packets/tcp.ts";
-import type { Flow } from "../../lib/capture/packets/flows.ts";
-import type { Side } from "../../lib/capture/packets/piece.ts";
+import { linkEndOf } from "../../lib/tools/capture/incidents/findings/link_end.ts";
+import { IpReader } from "../../lib/tools/capture/packets/ip.ts";
+import { CaptureReader, gunzip, isGzip } from "../../lib/tools/capture/packets/pcap.ts";
+import { type LossReason, TCP_LIMITS, TcpReader } from "../../lib/tools/capture/packets/tcp.ts";
+import type { Flow } from "../../lib/tools/capture/packets/flows.ts";
+import type { Side } from "../../lib/tools/capture/packets/piece.ts";
 import {
   b16,
   b32,

@@ -3,9 +3,9 @@
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { Picture } from "../../lib/capture/incidents/tree/picture.ts";
-import { CaptureReader } from "../../lib/capture/packets/pcap.ts";
-import { Decoder } from "../../lib/capture/decoder.ts";
+import { Picture } from "../../lib/tools/capture/incidents/tree/picture.ts";
+import { CaptureReader } from "../../lib/tools/capture/packets/pcap.ts";
+import { Decoder } from "../../lib/tools/capture/decoder.ts";
 import { part } from "../../lib/client/parts.ts";
 import { capturesOf, ORDINARY } from "./application_stories.ts";
 import { seeded } from "./capture_build.ts";

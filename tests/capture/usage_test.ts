@@ -6,9 +6,13 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, describe } from "node:test";
-import { TcpWriter, writePcapHeader, writePcapPacket } from "../../lib/capture/packets/write.ts";
-import { Output } from "../../lib/codec/output.ts";
-import { samplingError } from "../../lib/usage/report.ts";
+import {
+  TcpWriter,
+  writePcapHeader,
+  writePcapPacket,
+} from "../../lib/tools/capture/packets/write.ts";
+import { Output } from "../../lib/codec/bytes/output.ts";
+import { samplingError } from "../../lib/server/usage/report.ts";
 import { runHere } from "../support/fakes/io.ts";
 import { FakeServer } from "../support/fakes/server.ts";
 import { it } from "../support/fakes/story.ts";

@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { cpSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { it } from "node:test";
 import { procText } from "../../lib/host/system/proc.ts";
-import { ownPath } from "../../lib/launch/paths.ts";
+import { ownPath } from "../../lib/host/paths.ts";
 import { startChild } from "../support/servers/child.ts";
 import { denoPath, ownRuntime } from "../support/servers/zkpeer.ts";
 import { inPlace } from "../support/servers/zkpeer_process.ts";

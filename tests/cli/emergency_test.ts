@@ -8,7 +8,7 @@ import http from "node:http";
 import process from "node:process";
 import { it } from "node:test";
 import { setTimeout as pause } from "node:timers/promises";
-import { ROUTES } from "../../lib/admin/routes.ts";
+import { ROUTES } from "../../lib/server/admin/routes.ts";
 import { LOOK_EVERY } from "../../lib/host/net/deaf_listeners.ts";
 import { makeLate } from "../support/servers/frozen.ts";
 import { freePorts } from "../support/servers/java.ts";

@@ -7,7 +7,7 @@ import { dirname, join } from "node:path";
 import process from "node:process";
 import { describe, it } from "node:test";
 import { COMMANDS } from "../../lib/cli/main.ts";
-import { startChild } from "../../lib/launch/child.ts";
+import { startChild } from "../../lib/host/launch/child.ts";
 import { connect, startEnsemble, startServer } from "../../mod.ts";
 import { freePorts } from "../support/servers/java.ts";
 import { listOf } from "../support/servers/observer.ts";

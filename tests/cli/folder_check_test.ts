@@ -6,8 +6,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { it } from "node:test";
 import { main } from "../../lib/cli/main.ts";
-import { complaintText, loadConfig } from "../../lib/config/config.ts";
-import { folderComplaints } from "../../lib/wiring/folder_check.ts";
+import { complaintText, loadConfig } from "../../lib/server/config/config.ts";
+import { folderComplaints } from "../../lib/host/wiring/folder_check.ts";
 import { fakeIo } from "../support/fakes/io.ts";
 import { MemoryDisk } from "../support/fakes/memory_disk.ts";
 

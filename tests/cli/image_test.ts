@@ -10,7 +10,7 @@ import { after, describe, it } from "node:test";
 import { judgeId } from "../../lib/cli/image/own_id.ts";
 import { closeRoot } from "../../lib/cli/image/root_acl.ts";
 import { planOf, writeFiles } from "../../lib/cli/image/setup.ts";
-import { complaintText } from "../../lib/config/config.ts";
+import { complaintText } from "../../lib/server/config/config.ts";
 import { fakeIo } from "../support/fakes/io.ts";
 import { mountProblem, onSmallDisk } from "../support/servers/small_disk.ts";
 import { inPlace } from "../support/servers/zkpeer_process.ts";

@@ -8,7 +8,7 @@ import { join } from "node:path";
 import process from "node:process";
 import { after, before, describe, it } from "node:test";
 import { setTimeout as wait } from "node:timers/promises";
-import { startChild } from "../../lib/launch/child.ts";
+import { startChild } from "../../lib/host/launch/child.ts";
 import { connect, startServer } from "../../mod.ts";
 import { zkpeerCommand } from "../support/servers/zkpeer.ts";
 import { eventually, until } from "../support/until.ts";

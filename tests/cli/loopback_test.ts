@@ -4,8 +4,8 @@
 import assert from "node:assert/strict";
 import { isIP } from "node:net";
 import { it } from "node:test";
-import { complaintText, loadConfig } from "../../lib/config/config.ts";
-import { loopbackComplaints } from "../../lib/wiring/loopback_check.ts";
+import { complaintText, loadConfig } from "../../lib/server/config/config.ts";
+import { loopbackComplaints } from "../../lib/host/wiring/loopback_check.ts";
 
 /** What a host in a member's line is: only on this machine, on its network, elsewhere, or unknown. */
 const HOSTS = {

@@ -8,7 +8,7 @@ import { tmpdir } from "node:os";
 import process from "node:process";
 import { it } from "node:test";
 import { lossesOf } from "../../lib/cli/serve/losses.ts";
-import { loadConfig } from "../../lib/config/config.ts";
+import { loadConfig } from "../../lib/server/config/config.ts";
 import { fakeIo } from "../support/fakes/io.ts";
 
 const skip = process.platform !== "linux" && "it needs /proc";

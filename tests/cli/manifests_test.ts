@@ -4,7 +4,7 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { it } from "node:test";
-import { ownPath } from "../../lib/launch/paths.ts";
+import { ownPath } from "../../lib/host/paths.ts";
 
 const shipped = (name) => readFileSync(ownPath(`lib/deploy/image/${name}`), "utf8");
 const linesOf = (text) => text.match(/server\.\d=\S+/g);

@@ -7,7 +7,7 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { it } from "node:test";
-import { configText } from "../../lib/config/config.ts";
+import { configText } from "../../lib/server/config/config.ts";
 import { connect, startEnsemble } from "../../mod.ts";
 import { issue } from "../support/pki/certificates.ts";
 import { pemStore, pemTrust } from "../support/pki/key_stores.ts";

@@ -4,7 +4,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { portChanges } from "../../lib/cli/serve/port_changes.ts";
-import { loadConfig } from "../../lib/config/config.ts";
+import { loadConfig } from "../../lib/server/config/config.ts";
 
 const [HERE, THERE, ALL] = ["127.0.0.1", "127.0.0.2", ""];
 const ALONE = { clientPort: 2181, clientPortAddress: HERE, "admin.enableServer": false };

@@ -5,7 +5,7 @@ import { execFileSync } from "node:child_process";
 import * as fs from "node:fs";
 import { tmpdir } from "node:os";
 import { describe, it } from "node:test";
-import { digestIdOf } from "../../lib/auth/mod.ts";
+import { digestIdOf } from "../../lib/server/auth/mod.ts";
 import { connect, digestAcl } from "../../mod.ts";
 import { lacking } from "../support/programs.ts";
 import { fourLetter, freePorts } from "../support/servers/java.ts";

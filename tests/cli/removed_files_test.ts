@@ -9,7 +9,11 @@ import process from "node:process";
 import { it } from "node:test";
 import { crc32 } from "node:zlib";
 import { lockHolder } from "../../lib/host/disk/folder_lock.ts";
-import { FILES_GONE, FILES_NOT_WRITTEN, FILES_WRITTEN } from "../../lib/store/file_keeper.ts";
+import {
+  FILES_GONE,
+  FILES_NOT_WRITTEN,
+  FILES_WRITTEN,
+} from "../../lib/server/store/file_keeper.ts";
 import { connect, startServer } from "../../mod.ts";
 import { LossTrial } from "../sim/loss_run.ts";
 import { runHere } from "../support/fakes/io.ts";

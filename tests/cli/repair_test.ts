@@ -7,7 +7,7 @@ import { lockFolder } from "../../lib/host/disk/folder_lock.ts";
 import { closeStore, openStore } from "../support/data/data_dir.ts";
 import { Workload } from "../support/data/store_kit.ts";
 import { CHANGES, filesIn, inServer } from "./server_folders.ts";
-import { LogReader } from "../../lib/store/log/reader.ts";
+import { LogReader } from "../../lib/server/store/log/reader.ts";
 import { HostDisk } from "../../lib/host/disk/disk.ts";
 
 function recordsOf(path: string): { at: number; end: number }[] {

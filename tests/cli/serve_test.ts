@@ -8,7 +8,7 @@ import { join } from "node:path";
 import { describe, it } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
-import { ErrorCode } from "../../lib/txn/opcodes.ts";
+import { ErrorCode } from "../../lib/codec/txn/opcodes.ts";
 import { ZkError } from "../../lib/client/client.ts";
 import { issue } from "../support/pki/certificates.ts";
 import { pemStore } from "../support/pki/key_stores.ts";

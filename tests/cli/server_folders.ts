@@ -5,7 +5,7 @@ import * as fs from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { main } from "../../lib/cli/main.ts";
-import { MARK } from "../../lib/store/mark.ts";
+import { MARK } from "../../lib/server/store/mark.ts";
 import { Workload } from "../support/data/store_kit.ts";
 import { feed, newDisk, open } from "../support/data/store_open.ts";
 import { bytes } from "../support/data/tree_txns.ts";

@@ -3,7 +3,7 @@
 
 import assert from "node:assert/strict";
 import { after, before, describe, it } from "node:test";
-import { connect } from "../../lib/wiring/connect.ts";
+import { connect } from "../../lib/host/wiring/connect.ts";
 import { fakeIo, runHere } from "../support/fakes/io.ts";
 import { Door } from "../support/servers/doors.ts";
 import { becomes, findableEnsemble, PATIENT, runStatus } from "../support/status.ts";

@@ -5,7 +5,7 @@ import assert from "node:assert/strict";
 import { once } from "node:events";
 import { createServer } from "node:net";
 import { describe, it } from "node:test";
-import { outlookLine } from "../../lib/admin/outlook.ts";
+import { outlookLine } from "../../lib/server/admin/outlook.ts";
 import { adminAnswer, httpAnswer, srvrAnswer } from "../support/fakes/answers.ts";
 import { fakeIo, runHere } from "../support/fakes/io.ts";
 import { outlook } from "../support/fakes/outlooks.ts";

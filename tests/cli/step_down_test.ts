@@ -6,7 +6,7 @@ import { createServer, request } from "node:http";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
-import { digestIdOf } from "../../lib/auth/mod.ts";
+import { digestIdOf } from "../../lib/server/auth/mod.ts";
 import { connect, startEnsemble, startServer } from "../../mod.ts";
 import { freePorts } from "../support/servers/java.ts";
 import { runHere } from "../support/fakes/io.ts";

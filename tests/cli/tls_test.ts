@@ -9,7 +9,7 @@ import { connect as connectTcp } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
-import { connect } from "../../lib/wiring/connect.ts";
+import { connect } from "../../lib/host/wiring/connect.ts";
 import { Seeded } from "../support/generate.ts";
 import { issue } from "../support/pki/certificates.ts";
 import { withEachDamage } from "../support/pki/damaged_link.ts";

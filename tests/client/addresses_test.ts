@@ -4,13 +4,13 @@ import assert from "node:assert/strict";
 import { createServer } from "node:net";
 import { describe, it } from "node:test";
 import { Rotation } from "../../lib/client/rotation.ts";
-import { ScriptedServer } from "../../lib/conform/client/server.ts";
+import { ScriptedServer } from "../../lib/tools/conform/client/server.ts";
 import { Names } from "../../lib/host/net/names.ts";
 import { HostNetwork } from "../../lib/host/net/network.ts";
-import { openSession } from "../../lib/remote/remote.ts";
-import { sameMember } from "../../lib/remote/turns.ts";
-import { askMember } from "../../lib/remote/words.ts";
-import { hostRemote } from "../../lib/wiring/connect.ts";
+import { openSession } from "../../lib/tools/remote/remote.ts";
+import { sameMember } from "../../lib/tools/remote/turns.ts";
+import { askMember } from "../../lib/tools/remote/words.ts";
+import { hostRemote } from "../../lib/host/wiring/connect.ts";
 import { Door } from "../support/servers/doors.ts";
 import { loopback } from "../support/servers/mixed_ensemble.ts";
 

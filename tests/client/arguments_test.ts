@@ -8,7 +8,7 @@ import * as kinds from "../../lib/client/arguments.ts";
 import { CREATE_OPTIONS } from "../../lib/client/create.ts";
 import { PARTS } from "../../lib/client/parts.ts";
 import { READS } from "../../lib/client/read_many.ts";
-import { digestAcl, part } from "../../lib/wiring/client.ts";
+import { digestAcl, part } from "../../lib/host/wiring/client.ts";
 import { Dialogue, scripted } from "./dialogue.ts";
 
 const acl = (perms, scheme, id) => [{ perms, id: { scheme, id } }];

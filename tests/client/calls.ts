@@ -14,7 +14,7 @@ import {
   textOf,
   TransactionError,
   WatchType,
-} from "../../lib/wiring/client.ts";
+} from "../../lib/host/wiring/client.ts";
 
 export const next = async (stream) => (await stream.next()).value;
 

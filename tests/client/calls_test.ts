@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { ErrorCode, part, textOf } from "../../lib/wiring/client.ts";
+import { ErrorCode, part, textOf } from "../../lib/host/wiring/client.ts";
 import { CALLS } from "./calls.ts";
 import { simulated } from "./sim_clients.ts";
 

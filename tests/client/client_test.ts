@@ -5,13 +5,13 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
-import { connect } from "../../lib/wiring/connect.ts";
+import { connect } from "../../lib/host/wiring/connect.ts";
 import { part, ZkClient, ZkError } from "../../lib/client/client.ts";
 import { HostClock } from "../../lib/host/clock.ts";
 import { HostNetwork } from "../../lib/host/net/network.ts";
 import type { Link, Network } from "../../lib/ports.ts";
-import { ErrorCode, OpCode } from "../../lib/txn/opcodes.ts";
-import { partHeader } from "../../lib/wire/multi.ts";
+import { ErrorCode, OpCode } from "../../lib/codec/txn/opcodes.ts";
+import { partHeader } from "../../lib/codec/wire/multi.ts";
 import { type JavaServer, javaUnavailable, prepare, standalone } from "../support/servers/java.ts";
 import { until } from "../support/until.ts";
 

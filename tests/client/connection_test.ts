@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { Connection } from "../../lib/client/connection.ts";
-import { ErrorCode, OpCode } from "../../lib/txn/opcodes.ts";
+import { ErrorCode, OpCode } from "../../lib/codec/txn/opcodes.ts";
 import { Dialogue, frame, outcomeOf, scripted } from "./dialogue.ts";
 
 function statesOf(zk) {

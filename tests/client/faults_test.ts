@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { UNREAD_EVENTS_MAX } from "../../lib/client/watches.ts";
-import { CREATOR_ACL, ErrorCode, OPEN_ACL, part, textOf } from "../../lib/wiring/client.ts";
+import { CREATOR_ACL, ErrorCode, OPEN_ACL, part, textOf } from "../../lib/host/wiring/client.ts";
 import { events, next } from "./calls.ts";
 import { reaches, simulated, TIMEOUT_MS } from "./sim_clients.ts";
 

@@ -7,7 +7,7 @@ import { Creator } from "../../lib/client/create.ts";
 import { hold } from "../../lib/client/recipes/hold.ts";
 import { firstInLine } from "../../lib/client/recipes/line.ts";
 import { Watches } from "../../lib/client/watches.ts";
-import { ErrorCode } from "../../lib/wiring/client.ts";
+import { ErrorCode } from "../../lib/host/wiring/client.ts";
 import { simulated, TIMEOUT_MS } from "./sim_clients.ts";
 
 const LEASE_MS = TIMEOUT_MS / 2;

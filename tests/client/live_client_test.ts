@@ -4,10 +4,10 @@
 import assert from "node:assert/strict";
 import { connect, type Socket } from "node:net";
 import { describe, it } from "node:test";
-import { Output } from "../../lib/codec/output.ts";
-import * as records from "../../lib/records/client.ts";
-import { OpCode } from "../../lib/txn/opcodes.ts";
-import { writeConnectRequest } from "../../lib/wire/client.ts";
+import { Output } from "../../lib/codec/bytes/output.ts";
+import * as records from "../../lib/codec/records/client.ts";
+import { OpCode } from "../../lib/codec/txn/opcodes.ts";
+import { writeConnectRequest } from "../../lib/codec/wire/client.ts";
 import { FakeClient, OPEN } from "../support/fakes/server.ts";
 import { until } from "../support/until.ts";
 import { inPlace, type Place } from "../support/servers/zkpeer_process.ts";

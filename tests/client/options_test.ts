@@ -7,7 +7,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, describe, it } from "node:test";
 import { inspect } from "node:util";
-import { connect } from "../../lib/wiring/client.ts";
+import { connect } from "../../lib/host/wiring/client.ts";
 import { issue } from "../support/pki/certificates.ts";
 import { deadEnd } from "../support/servers/dead_end.ts";
 import { freePorts } from "../support/servers/java.ts";

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { it } from "node:test";
 import { part } from "../../lib/client/parts.ts";
-import { Input } from "../../lib/codec/input.ts";
-import { Output } from "../../lib/codec/output.ts";
-import { readMultiRequest, writeMultiRequest } from "../../lib/wire/multi.ts";
+import { Input } from "../../lib/codec/bytes/input.ts";
+import { Output } from "../../lib/codec/bytes/output.ts";
+import { readMultiRequest, writeMultiRequest } from "../../lib/codec/wire/multi.ts";
 import { simulated } from "./sim_clients.ts";
 
 it("a check takes its version as a number or in an object, and needs one", () => {

@@ -6,7 +6,7 @@ import { PASSING_ERRORS } from "../../lib/client/errors.ts";
 import { textOf } from "../../lib/client/values.ts";
 import { Nemesis, weatherOf } from "../../lib/sim/nemesis.ts";
 import { endNodes } from "../../lib/sim/script_end.ts";
-import { ErrorCode } from "../../lib/txn/opcodes.ts";
+import { ErrorCode } from "../../lib/codec/txn/opcodes.ts";
 import { SimClients, TIMEOUT_MS } from "./sim_clients.ts";
 
 const FAULTS_MS = 45_000;

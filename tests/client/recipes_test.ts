@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { ErrorCode, READ_ACL } from "../../lib/wiring/client.ts";
+import { ErrorCode, READ_ACL } from "../../lib/host/wiring/client.ts";
 import { atEachStep, outcomeOf, scripted } from "./dialogue.ts";
 
 const OWN = "*lock-0000000005";

@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { Moves } from "../../lib/server/moves.ts";
+import { Moves } from "../../lib/server/requests/moves.ts";
 import {
   CREATOR_ACL,
   ErrorCode,
@@ -10,7 +10,7 @@ import {
   part,
   READ_ACL,
   textOf,
-} from "../../lib/wiring/client.ts";
+} from "../../lib/host/wiring/client.ts";
 import { next } from "./calls.ts";
 import { reaches, simulated, TIMEOUT_MS } from "./sim_clients.ts";
 

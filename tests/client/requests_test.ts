@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { part, READ_ACL, textOf } from "../../lib/wiring/client.ts";
+import { part, READ_ACL, textOf } from "../../lib/host/wiring/client.ts";
 import { statWith } from "../support/data/stats.ts";
 import { atEachStep, outcomeOf, scripted } from "./dialogue.ts";
 

@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { it } from "node:test";
 import { Connection } from "../../lib/client/connection.ts";
 import { cleanUp, pause, persistently, retried } from "../../lib/client/retry.ts";
-import { ErrorCode, ZkError } from "../../lib/wiring/client.ts";
+import { ErrorCode, ZkError } from "../../lib/host/wiring/client.ts";
 import { outcomeOf, scripted } from "./dialogue.ts";
 
 const test = (title, story) =>

@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { connect } from "../../lib/wiring/connect.ts";
+import { connect } from "../../lib/host/wiring/connect.ts";
 import { PathRoot, splitRoot } from "../../lib/client/root.ts";
 import { deadEnd } from "../support/servers/dead_end.ts";
 

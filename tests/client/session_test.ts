@@ -3,20 +3,20 @@
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { checkResponse, CLIENT_SERVICE, digestChallenge } from "../../lib/auth/sasl.ts";
+import { checkResponse, CLIENT_SERVICE, digestChallenge } from "../../lib/server/auth/sasl.ts";
 import { ClientSession, SESSION_DEFAULTS, type SessionState } from "../../lib/client/session.ts";
-import { Input } from "../../lib/codec/input.ts";
-import type { Output } from "../../lib/codec/output.ts";
+import { Input } from "../../lib/codec/bytes/input.ts";
+import type { Output } from "../../lib/codec/bytes/output.ts";
 import {
   readAuthPacket,
   readRequestHeader,
   readSetWatches,
   readSetWatches2,
   writeReplyHeader,
-} from "../../lib/records/client.ts";
-import { ErrorCode, OpCode, Xid } from "../../lib/txn/opcodes.ts";
-import { readConnectRequest, writeConnectResponse } from "../../lib/wire/client.ts";
-import { CLIENT_FRAME_MAX, FrameSplitter } from "../../lib/wire/frames.ts";
+} from "../../lib/codec/records/client.ts";
+import { ErrorCode, OpCode, Xid } from "../../lib/codec/txn/opcodes.ts";
+import { readConnectRequest, writeConnectResponse } from "../../lib/codec/wire/client.ts";
+import { CLIENT_FRAME_MAX, FrameSplitter } from "../../lib/codec/wire/frames.ts";
 import { frame } from "./dialogue.ts";
 
 const NOW = { mono: 1000, wall: 0 };

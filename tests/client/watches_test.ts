@@ -5,17 +5,21 @@ import assert from "node:assert/strict";
 import { createServer, type Socket } from "node:net";
 import { describe, it } from "node:test";
 import { ZkClient } from "../../lib/client/client.ts";
-import { Input } from "../../lib/codec/input.ts";
+import { Input } from "../../lib/codec/bytes/input.ts";
 import { HostClock } from "../../lib/host/clock.ts";
 import { HostNetwork } from "../../lib/host/net/network.ts";
-import { readRequestHeader, readSetWatches, writeReplyHeader } from "../../lib/records/client.ts";
-import { ErrorCode, OpCode } from "../../lib/txn/opcodes.ts";
+import {
+  readRequestHeader,
+  readSetWatches,
+  writeReplyHeader,
+} from "../../lib/codec/records/client.ts";
+import { ErrorCode, OpCode } from "../../lib/codec/txn/opcodes.ts";
 import {
   readConnectRequest,
   writeConnectResponse,
   writeWatchEvent,
-} from "../../lib/wire/client.ts";
-import { FrameSplitter } from "../../lib/wire/frames.ts";
+} from "../../lib/codec/wire/client.ts";
+import { FrameSplitter } from "../../lib/codec/wire/frames.ts";
 import { until } from "../support/until.ts";
 import { Dialogue, frame, outcomeOf, scripted } from "./dialogue.ts";
 

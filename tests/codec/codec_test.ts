@@ -3,13 +3,13 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { Fault, type FaultCode } from "../../lib/base/errors.ts";
-import { dissect, type Layout } from "../../lib/codec/dissect.ts";
-import { decodeText, Input } from "../../lib/codec/input.ts";
-import { fromJson, type Json, toJson } from "../../lib/codec/json.ts";
-import { Gauge, stepsOf } from "../../lib/codec/measure.ts";
-import { Output } from "../../lib/codec/output.ts";
-import type { FieldType, Shape } from "../../lib/codec/shape.ts";
-import { ByteQueue } from "../../lib/wire/frames.ts";
+import { dissect, type Layout } from "../../lib/codec/bytes/dissect.ts";
+import { decodeText, Input } from "../../lib/codec/bytes/input.ts";
+import { fromJson, type Json, toJson } from "../../lib/codec/bytes/json.ts";
+import { Gauge, stepsOf } from "../../lib/codec/bytes/measure.ts";
+import { Output } from "../../lib/codec/bytes/output.ts";
+import type { FieldType, Shape } from "../../lib/codec/bytes/shape.ts";
+import { ByteQueue } from "../../lib/codec/wire/frames.ts";
 import { fromHex, toHex } from "../support/golden.ts";
 
 const isFault = (code: FaultCode) => (error: unknown) =>

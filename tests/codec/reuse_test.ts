@@ -2,9 +2,9 @@
 
 import assert from "node:assert/strict";
 import { it } from "node:test";
-import { Blocks } from "../../lib/codec/blocks.ts";
-import { decodeText } from "../../lib/codec/input.ts";
-import { Output } from "../../lib/codec/output.ts";
+import { Blocks } from "../../lib/codec/bytes/blocks.ts";
+import { decodeText } from "../../lib/codec/bytes/input.ts";
+import { Output } from "../../lib/codec/bytes/output.ts";
 import { SeededRandom } from "../support/data/store_kit.ts";
 
 it("bytes in blocks never change, and keep no more than a block or their own length", () => {

@@ -2,10 +2,10 @@
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { changesOf, lostKeys, placeText } from "../../lib/config/changes.ts";
-import { dynamicFileText, loadConfig, parseMembership } from "../../lib/config/config.ts";
-import { KEYS } from "../../lib/config/keys_access.ts";
-import { staticFileText } from "../../lib/config/rewrite.ts";
+import { changesOf, lostKeys, placeText } from "../../lib/server/config/changes.ts";
+import { dynamicFileText, loadConfig, parseMembership } from "../../lib/server/config/config.ts";
+import { KEYS } from "../../lib/server/config/keys_access.ts";
+import { staticFileText } from "../../lib/server/config/rewrite.ts";
 
 const LINES = [1, 2, 3].map((sid) => `server.${sid}=zk${sid}:1:2;2181`).join("\n");
 const BASE = `dataDir=/data\nclientPort=2181\ninitLimit=5\nsyncLimit=5\n${LINES}\n`;

@@ -13,19 +13,19 @@ import {
   loadConfig,
   parseMembership,
   standaloneArguments,
-} from "../../lib/config/config.ts";
-import { keyNamed, KEYS, nearestKey, PLAIN } from "../../lib/config/keys_access.ts";
-import { variableOf } from "../../lib/config/entries.ts";
-import { versionOfFileName } from "../../lib/config/membership.ts";
-import { parseProperties } from "../../lib/config/properties.ts";
+} from "../../lib/server/config/config.ts";
+import { keyNamed, KEYS, nearestKey, PLAIN } from "../../lib/server/config/keys_access.ts";
+import { variableOf } from "../../lib/server/config/entries.ts";
+import { versionOfFileName } from "../../lib/server/config/membership.ts";
+import { parseProperties } from "../../lib/server/config/properties.ts";
 import {
   backupFileOf,
   dynamicFileOf,
   nextFileOf,
   staticFileText,
-} from "../../lib/config/rewrite.ts";
-import { dynamicFileText, javaOrder, sameContent } from "../../lib/config/dynamic_config.ts";
-import { editDistance } from "../../lib/text/nearest.ts";
+} from "../../lib/server/config/rewrite.ts";
+import { dynamicFileText, javaOrder, sameContent } from "../../lib/server/config/dynamic_config.ts";
+import { editDistance } from "../../lib/base/text/nearest.ts";
 import { defaultConfig } from "../support/default_config.ts";
 
 const ENSEMBLE = [

@@ -4,7 +4,7 @@
 import assert from "node:assert/strict";
 import { Buffer } from "node:buffer";
 import { describe, it } from "node:test";
-import { complaintText, loadConfig, WITHOUT_FILE } from "../../lib/config/config.ts";
+import { complaintText, loadConfig, WITHOUT_FILE } from "../../lib/server/config/config.ts";
 
 const MEMBERS = ["server.1=a:2888:3888", "server.2=b:2888:3888", "server.3=c:2888:3888"];
 const MEMBER = ["tickTime=2000", "dataDir=/data", "clientPort=2181", "initLimit=10", "syncLimit=5"];

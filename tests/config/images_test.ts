@@ -2,9 +2,9 @@
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { complaintText } from "../../lib/config/config.ts";
-import { Report } from "../../lib/config/entries.ts";
-import { readVariables } from "../../lib/config/images/variables.ts";
+import { complaintText } from "../../lib/server/config/config.ts";
+import { Report } from "../../lib/server/config/entries.ts";
+import { readVariables } from "../../lib/server/config/images/variables.ts";
 
 function read(env, files = {}) {
   const report = new Report();

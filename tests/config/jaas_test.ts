@@ -3,8 +3,8 @@
 import { Buffer } from "node:buffer";
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { type ConfigInput, loadConfig } from "../../lib/config/config.ts";
-import { parseJaas } from "../../lib/config/jaas.ts";
+import { type ConfigInput, loadConfig } from "../../lib/server/config/config.ts";
+import { parseJaas } from "../../lib/server/config/jaas.ts";
 
 const property = (name) => name === "my.prop" ? "VAL" : null;
 

@@ -3,10 +3,10 @@
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { complaintText, loadConfig } from "../../lib/config/config.ts";
-import { variableOf } from "../../lib/config/entries.ts";
-import { KEYS } from "../../lib/config/keys_access.ts";
-import { isSecurity } from "../../lib/config/security_names.ts";
+import { complaintText, loadConfig } from "../../lib/server/config/config.ts";
+import { variableOf } from "../../lib/server/config/entries.ts";
+import { KEYS } from "../../lib/server/config/keys_access.ts";
+import { isSecurity } from "../../lib/server/config/security_names.ts";
 
 function load(lines, more = {}) {
   const text = `dataDir=/data\nclientPort=2181\n${lines}`;

@@ -5,8 +5,8 @@ import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { describe, it } from "node:test";
 import { Fault } from "../../lib/base/errors.ts";
-import { complaintText, loadConfig } from "../../lib/config/config.ts";
-import { flagWords } from "../../lib/config/jvm_flags.ts";
+import { complaintText, loadConfig } from "../../lib/server/config/config.ts";
+import { flagWords } from "../../lib/server/config/jvm_flags.ts";
 
 const MEMBER = [
   "dataDir=/data",

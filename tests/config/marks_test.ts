@@ -4,9 +4,9 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { describe, it } from "node:test";
-import { loadConfig } from "../../lib/config/config.ts";
-import { KEYS } from "../../lib/config/keys_access.ts";
-import { certificateNames } from "../../lib/config/values.ts";
+import { loadConfig } from "../../lib/server/config/config.ts";
+import { KEYS } from "../../lib/server/config/keys_access.ts";
+import { certificateNames } from "../../lib/server/config/values.ts";
 
 const PAGE = readFileSync(new URL("../../docs/operate/settings.md", import.meta.url), "utf8");
 

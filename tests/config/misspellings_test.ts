@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { complaintText, loadConfig } from "../../lib/config/config.ts";
+import { complaintText, loadConfig } from "../../lib/server/config/config.ts";
 import { startServer } from "../../mod.ts";
 import { runHere } from "../support/fakes/io.ts";
 

@@ -2,9 +2,9 @@
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { complaintText, loadConfig } from "../../lib/config/config.ts";
-import { keyNamed, KEYS } from "../../lib/config/keys_access.ts";
-import { shown } from "../../lib/config/values.ts";
+import { complaintText, loadConfig } from "../../lib/server/config/config.ts";
+import { keyNamed, KEYS } from "../../lib/server/config/keys_access.ts";
+import { shown } from "../../lib/server/config/values.ts";
 
 const MEMBER = [
   ...["dataDir=/data", "clientPort=2181", "initLimit=5", "syncLimit=2"],

@@ -3,9 +3,9 @@
 import assert from "node:assert/strict";
 import { existsSync, readFileSync } from "node:fs";
 import { describe, it } from "node:test";
-import { CLIENT } from "../../lib/conform/client/cases.ts";
-import { GROUPS } from "../../lib/conform/groups.ts";
-import { PEER_GROUPS } from "../../lib/conform/peer/groups.ts";
+import { CLIENT } from "../../lib/tools/conform/client/cases.ts";
+import { GROUPS } from "../../lib/tools/conform/groups.ts";
+import { PEER_GROUPS } from "../../lib/tools/conform/peer/groups.ts";
 
 const pageOf = (name: string) => new URL(`../../docs/protocol/${name}`, import.meta.url);
 const list = readFileSync(pageOf("conformance-cases.md"), "utf8");

@@ -7,19 +7,19 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import process from "node:process";
 import { after, before, describe, it } from "node:test";
-import { SET_WATCHES } from "../../lib/conform/client/case.ts";
-import { CLIENT } from "../../lib/conform/client/cases.ts";
-import type { StartProgram } from "../../lib/conform/client/program.ts";
-import { runClientCases } from "../../lib/conform/client/run.ts";
-import { askWord } from "../../lib/conform/connection.ts";
-import { resultOf } from "../../lib/conform/outcome.ts";
-import { failureText } from "../../lib/conform/report.ts";
-import type { Outcome } from "../../lib/conform/run.ts";
-import { sentencesOf } from "../../lib/conform/sentences.ts";
-import { symptomsOf } from "../../lib/conform/symptoms.ts";
-import { ownPath } from "../../lib/launch/paths.ts";
-import { UNPAINTED } from "../../lib/text/palette.ts";
-import { errorName } from "../../lib/txn/opcodes.ts";
+import { SET_WATCHES } from "../../lib/tools/conform/client/case.ts";
+import { CLIENT } from "../../lib/tools/conform/client/cases.ts";
+import type { StartProgram } from "../../lib/tools/conform/client/program.ts";
+import { runClientCases } from "../../lib/tools/conform/client/run.ts";
+import { askWord } from "../../lib/tools/conform/connection.ts";
+import { resultOf } from "../../lib/tools/conform/outcome.ts";
+import { failureText } from "../../lib/tools/conform/report.ts";
+import type { Outcome } from "../../lib/tools/conform/run.ts";
+import { sentencesOf } from "../../lib/tools/conform/sentences.ts";
+import { symptomsOf } from "../../lib/tools/conform/symptoms.ts";
+import { ownPath } from "../../lib/host/paths.ts";
+import { UNPAINTED } from "../../lib/base/text/palette.ts";
+import { errorName } from "../../lib/codec/txn/opcodes.ts";
 import {
   changes,
   CLIENT_FAULTS,
@@ -289,7 +289,7 @@ describe("zkpeer conform client on the command line", () => {
   });
 
   it("names the rules that a missing command leaves untested", async () => {
-    const node = `node ${ownPath("lib/conform/client/programs/node_program.cjs")} "$0" "$1"`;
+    const node = `node ${ownPath("lib/tools/conform/client/programs/node_program.cjs")} "$0" "$1"`;
     const args = ["client", "--only", "client/1", "--only", "client/14", "--wait", "60"];
     const io = fakeIo(process.env, ownPath("."));
     const { code, out } = await runConform([...args, "--", "sh", "-c", node], io);

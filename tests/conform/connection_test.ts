@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { RawConnection } from "../../lib/conform/connection.ts";
+import { RawConnection } from "../../lib/tools/conform/connection.ts";
 import { FakeLink } from "../support/fakes/link.ts";
 
 describe("a raw connection that is cut", () => {

@@ -7,7 +7,7 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { connect, createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { it } from "node:test";
-import { conformServer } from "../../lib/wiring/conform.ts";
+import { conformServer } from "../../lib/host/wiring/conform.ts";
 import { startServer } from "../../mod.ts";
 import { until } from "../support/until.ts";
 

@@ -9,16 +9,16 @@ import { join } from "node:path";
 import process from "node:process";
 import { after, before, beforeEach, describe, it } from "node:test";
 import { fileURLToPath } from "node:url";
-import { CREATE } from "../../lib/conform/cases/create.ts";
-import { newSymptoms, readExpect, testedOf } from "../../lib/conform/expect.ts";
-import { GROUPS } from "../../lib/conform/groups.ts";
-import { fits, masked, patternsOf } from "../../lib/conform/symptoms.ts";
-import { testedLines } from "../../lib/conform/tested.ts";
+import { CREATE } from "../../lib/tools/conform/cases/create.ts";
+import { newSymptoms, readExpect, testedOf } from "../../lib/tools/conform/expect.ts";
+import { GROUPS } from "../../lib/tools/conform/groups.ts";
+import { fits, masked, patternsOf } from "../../lib/tools/conform/symptoms.ts";
+import { testedLines } from "../../lib/tools/conform/tested.ts";
 import { Fault } from "../../lib/base/errors.ts";
-import { reason } from "../../lib/conform/wrong.ts";
-import { ErrorCode } from "../../lib/txn/opcodes.ts";
-import { conformServer } from "../../lib/wiring/conform.ts";
-import { runSuite } from "../../lib/wiring/conform_files.ts";
+import { reason } from "../../lib/tools/conform/wrong.ts";
+import { ErrorCode } from "../../lib/codec/txn/opcodes.ts";
+import { conformServer } from "../../lib/host/wiring/conform.ts";
+import { runSuite } from "../../lib/host/wiring/conform_files.ts";
 import { startServer } from "../../mod.ts";
 import { runConform } from "../support/conform.ts";
 import { fakeIo } from "../support/fakes/io.ts";
@@ -383,7 +383,7 @@ describe("a program stays green with its file, until it gets a new bug:", () => 
   });
 
   it("a client library", async () => {
-    const program = 'node lib/conform/client/programs/node_program.cjs "$0" "$1"';
+    const program = 'node lib/tools/conform/client/programs/node_program.cjs "$0" "$1"';
     const { known, out } = await staysGreen((options, hasNewBug) => {
       const bug = hasNewBug ? " | sed -u s/data/date/" : "";
       const cases = only("client/7", "client/9", "client/26");

@@ -7,9 +7,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import process from "node:process";
 import { after, afterEach, beforeEach, describe, it } from "node:test";
-import { ownPath } from "../../lib/launch/paths.ts";
-import { ErrorCode, OpCode } from "../../lib/txn/opcodes.ts";
-import { conformServer } from "../../lib/wiring/conform.ts";
+import { ownPath } from "../../lib/host/paths.ts";
+import { ErrorCode, OpCode } from "../../lib/codec/txn/opcodes.ts";
+import { conformServer } from "../../lib/host/wiring/conform.ts";
 import { connect, startServer } from "../../mod.ts";
 import { runConform } from "../support/conform.ts";
 import { fakeIo } from "../support/fakes/io.ts";
@@ -58,7 +58,9 @@ describe("a case that was tested, and is skipped now,", () => {
   });
 
   it("is a change when the program of a client no longer knows a command", async () => {
-    const program = `node ${ownPath("lib/conform/client/programs/node_program.cjs")} "$0" "$1"`;
+    const program = `node ${
+      ownPath("lib/tools/conform/client/programs/node_program.cjs")
+    } "$0" "$1"`;
     writeFileSync(file, "# Tested cases: client/1-99\n");
     const run = (before) =>
       runConform(
@@ -85,7 +87,7 @@ describe("a case that was tested, and is skipped now,", () => {
 describe("the program of a client", () => {
   it("gets no file when it stops working half-way", async () => {
     const program = `mkdir ${folder}/once && node ${
-      ownPath("lib/conform/client/programs/node_program.cjs")
+      ownPath("lib/tools/conform/client/programs/node_program.cjs")
     } "$0" "$1"`;
     const { code, err } = await runConform(
       ["client", ...only("client/2"), "--write-expect", file, "--", "sh", "-c", program],

@@ -10,16 +10,16 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import process from "node:process";
 import { fileURLToPath } from "node:url";
-import { digestIdOf } from "../../lib/auth/mod.ts";
-import type { Case } from "../../lib/conform/case.ts";
-import { choose } from "../../lib/conform/groups.ts";
-import { type Means, type Outcome, runCases } from "../../lib/conform/run.ts";
-import { sentencesOf } from "../../lib/conform/sentences.ts";
+import { digestIdOf } from "../../lib/server/auth/mod.ts";
+import type { Case } from "../../lib/tools/conform/case.ts";
+import { choose } from "../../lib/tools/conform/groups.ts";
+import { type Means, type Outcome, runCases } from "../../lib/tools/conform/run.ts";
+import { sentencesOf } from "../../lib/tools/conform/sentences.ts";
 import { HostClock } from "../../lib/host/clock.ts";
 import { HostNetwork } from "../../lib/host/net/network.ts";
 import { HostRandom } from "../../lib/host/random.ts";
-import type { ConnectRequest } from "../../lib/records/client.ts";
-import { ErrorCode, errorName, OpCode, Xid } from "../../lib/txn/opcodes.ts";
+import type { ConnectRequest } from "../../lib/codec/records/client.ts";
+import { ErrorCode, errorName, OpCode, Xid } from "../../lib/codec/txn/opcodes.ts";
 import {
   type EmbeddedEnsemble,
   type EmbeddedServer,

@@ -4,9 +4,9 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { Fault } from "../../lib/base/errors.ts";
-import { readExpect } from "../../lib/conform/expect.ts";
-import { judge } from "../../lib/conform/judge.ts";
-import { reason } from "../../lib/conform/wrong.ts";
+import { readExpect } from "../../lib/tools/conform/expect.ts";
+import { judge } from "../../lib/tools/conform/judge.ts";
+import { reason } from "../../lib/tools/conform/wrong.ts";
 
 const SESSION = [{ message: { layout: { of: "connectResponse" } } }];
 const PASSES = { end: "passed" };

@@ -3,7 +3,7 @@
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { LastWords } from "../../lib/conform/client/last_words.ts";
+import { LastWords } from "../../lib/tools/conform/client/last_words.ts";
 
 const ROWS = [
   ["the message of a panic in Go", "panic: runtime error: invalid memory address", [

@@ -3,10 +3,10 @@
 import assert from "node:assert/strict";
 import { connect as dial, createServer } from "node:net";
 import { after, before, describe, it } from "node:test";
-import { OpCode } from "../../lib/txn/opcodes.ts";
-import { choose } from "../../lib/conform/groups.ts";
-import { compareProxy } from "../../lib/conform/proxy.ts";
-import { hostRemote } from "../../lib/wiring/connect.ts";
+import { OpCode } from "../../lib/codec/txn/opcodes.ts";
+import { choose } from "../../lib/tools/conform/groups.ts";
+import { compareProxy } from "../../lib/tools/conform/proxy.ts";
+import { hostRemote } from "../../lib/host/wiring/connect.ts";
 import { changes } from "./faults.ts";
 import { connect, type EmbeddedServer, startServer } from "../../mod.ts";
 import { runConform } from "../support/conform.ts";

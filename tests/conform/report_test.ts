@@ -4,9 +4,9 @@
 import assert from "node:assert/strict";
 import { after, before, describe, it } from "node:test";
 import { Progress } from "../../lib/cli/conform/progress.ts";
-import { GROUPS } from "../../lib/conform/groups.ts";
-import { matrixText, readColumn } from "../../lib/conform/matrix.ts";
-import { ErrorCode, OpCode } from "../../lib/txn/opcodes.ts";
+import { GROUPS } from "../../lib/tools/conform/groups.ts";
+import { matrixText, readColumn } from "../../lib/tools/conform/matrix.ts";
+import { ErrorCode, OpCode } from "../../lib/codec/txn/opcodes.ts";
 import { type EmbeddedServer, startServer } from "../../mod.ts";
 import { runConform } from "../support/conform.ts";
 import { fakeIo } from "../support/fakes/io.ts";

@@ -3,10 +3,10 @@
 
 import assert from "node:assert/strict";
 import { after, before, describe, it } from "node:test";
-import { PLAINEST } from "../../lib/conform/blame.ts";
-import { operationsOf } from "../../lib/conform/operations.ts";
-import { ErrorCode, errorName, OpCode } from "../../lib/txn/opcodes.ts";
-import { conformServer } from "../../lib/wiring/conform.ts";
+import { PLAINEST } from "../../lib/tools/conform/blame.ts";
+import { operationsOf } from "../../lib/tools/conform/operations.ts";
+import { ErrorCode, errorName, OpCode } from "../../lib/codec/txn/opcodes.ts";
+import { conformServer } from "../../lib/host/wiring/conform.ts";
 import { startServer } from "../../mod.ts";
 import { runConform } from "../support/conform.ts";
 import { Seeded } from "../support/generate.ts";

@@ -3,10 +3,10 @@
 
 import assert from "node:assert/strict";
 import { after, before, describe, it } from "node:test";
-import { missing } from "../../lib/conform/client/missing.ts";
-import { shownOf } from "../../lib/conform/message.ts";
-import { keep, transcriptOf } from "../../lib/conform/transcript.ts";
-import { OpCode, Xid } from "../../lib/txn/opcodes.ts";
+import { missing } from "../../lib/tools/conform/client/missing.ts";
+import { shownOf } from "../../lib/tools/conform/message.ts";
+import { keep, transcriptOf } from "../../lib/tools/conform/transcript.ts";
+import { OpCode, Xid } from "../../lib/codec/txn/opcodes.ts";
 import { startServer } from "../../mod.ts";
 import { runConform } from "../support/conform.ts";
 import { Seeded } from "../support/generate.ts";

@@ -2,11 +2,11 @@
 
 import assert from "node:assert/strict";
 import { it } from "node:test";
-import { operationsOf } from "../../lib/conform/operations.ts";
-import { runCases } from "../../lib/conform/run.ts";
-import { sentenceOf } from "../../lib/conform/sentences.ts";
-import { ErrorCode, errorName } from "../../lib/txn/opcodes.ts";
-import { hostRemote } from "../../lib/wiring/connect.ts";
+import { operationsOf } from "../../lib/tools/conform/operations.ts";
+import { runCases } from "../../lib/tools/conform/run.ts";
+import { sentenceOf } from "../../lib/tools/conform/sentences.ts";
+import { ErrorCode, errorName } from "../../lib/codec/txn/opcodes.ts";
+import { hostRemote } from "../../lib/host/wiring/connect.ts";
 import { startServer } from "../../mod.ts";
 import { startFaulty } from "../support/planted_faults/faulty_server.ts";
 import { lacking } from "../support/planted_faults/lacking.ts";

@@ -3,14 +3,14 @@
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { deservesRetry } from "../../lib/conform/again.ts";
-import { oneOf } from "../../lib/conform/case.ts";
-import { causesOf } from "../../lib/conform/causes.ts";
-import { sentenceOf } from "../../lib/conform/sentences.ts";
-import { symptomsOf } from "../../lib/conform/symptoms.ts";
-import { differences } from "../../lib/conform/value.ts";
-import { PLAIN_RULES } from "../../lib/conform/verdict.ts";
-import { reason } from "../../lib/conform/wrong.ts";
+import { deservesRetry } from "../../lib/tools/conform/again.ts";
+import { oneOf } from "../../lib/tools/conform/case.ts";
+import { causesOf } from "../../lib/tools/conform/causes.ts";
+import { sentenceOf } from "../../lib/tools/conform/sentences.ts";
+import { symptomsOf } from "../../lib/tools/conform/symptoms.ts";
+import { differences } from "../../lib/tools/conform/value.ts";
+import { PLAIN_RULES } from "../../lib/tools/conform/verdict.ts";
+import { reason } from "../../lib/tools/conform/wrong.ts";
 
 const SCOPE = { node: "/n", owner: "", release: "3.9.6", answers: new Map() };
 const field = (name, got, wanted) => differences(got, wanted, SCOPE, name)[0];

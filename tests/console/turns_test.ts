@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { nextBatch } from "../../lib/console/turns.ts";
+import { nextBatch } from "../../lib/tools/console/turns.ts";
 
 /** The first paths that are listed, in a tree where `countBelow` tells the number of children. */
 function listed(countBelow, most) {

@@ -2,11 +2,11 @@
 
 import assert from "node:assert/strict";
 import { it } from "node:test";
-import { markAt } from "../../lib/feed/bookmark.ts";
-import { Feed } from "../../lib/feed/feed.ts";
+import { markAt } from "../../lib/tools/feed/bookmark.ts";
+import { Feed } from "../../lib/tools/feed/feed.ts";
 import { Process, SimClock, World } from "../../lib/sim/world.ts";
-import { Tree } from "../../lib/tree/tree.ts";
-import { DIGEST_VERSION, makeTxn } from "../../lib/txn/txn.ts";
+import { Tree } from "../../lib/server/tree/tree.ts";
+import { DIGEST_VERSION, makeTxn } from "../../lib/codec/txn/txn.ts";
 import { createPart, treeOptions } from "../support/data/tree_txns.ts";
 
 const leaders = new Tree(treeOptions());

@@ -3,11 +3,11 @@
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { Feed } from "../../lib/feed/feed.ts";
-import { markAt, markOf } from "../../lib/feed/bookmark.ts";
+import { Feed } from "../../lib/tools/feed/feed.ts";
+import { markAt, markOf } from "../../lib/tools/feed/bookmark.ts";
 import { Process, SimClock, World } from "../../lib/sim/world.ts";
-import { Tree } from "../../lib/tree/tree.ts";
-import { DIGEST_VERSION, makeTxn } from "../../lib/txn/txn.ts";
+import { Tree } from "../../lib/server/tree/tree.ts";
+import { DIGEST_VERSION, makeTxn } from "../../lib/codec/txn/txn.ts";
 import { closePart, createPart, openPart, treeOptions, txnOf } from "../support/data/tree_txns.ts";
 
 /** Nine transactions, each at the index of its zxid. Histories differ in their time. */

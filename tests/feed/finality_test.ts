@@ -3,9 +3,9 @@
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { Finality } from "../../lib/feed/finality.ts";
-import { OpCode } from "../../lib/txn/opcodes.ts";
-import { makeTxn } from "../../lib/txn/txn.ts";
+import { Finality } from "../../lib/tools/feed/finality.ts";
+import { OpCode } from "../../lib/codec/txn/opcodes.ts";
+import { makeTxn } from "../../lib/codec/txn/txn.ts";
 
 const txn = (zxid: number) =>
   makeTxn(

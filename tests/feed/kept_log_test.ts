@@ -2,8 +2,8 @@
 
 import assert from "node:assert/strict";
 import { it } from "node:test";
-import { keptLog } from "../../lib/feed/kept_log.ts";
-import { LogWriter } from "../../lib/store/log/writer.ts";
+import { keptLog } from "../../lib/tools/feed/kept_log.ts";
+import { LogWriter } from "../../lib/server/store/log/writer.ts";
 import { createPart, txnOf } from "../support/data/tree_txns.ts";
 import { MemoryDisk } from "../support/fakes/memory_disk.ts";
 

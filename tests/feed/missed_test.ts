@@ -3,18 +3,18 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { Fault } from "../../lib/base/errors.ts";
-import { Input } from "../../lib/codec/input.ts";
-import { sourceOf } from "../../lib/feed/peer_source.ts";
-import { readQuorumPacket, writeQuorumPacket } from "../../lib/records/quorum.ts";
+import { Input } from "../../lib/codec/bytes/input.ts";
+import { sourceOf } from "../../lib/tools/feed/peer_source.ts";
+import { readQuorumPacket, writeQuorumPacket } from "../../lib/codec/records/quorum.ts";
 import { Process, SimClock, World } from "../../lib/sim/world.ts";
-import { OpCode, PacketType } from "../../lib/txn/opcodes.ts";
+import { OpCode, PacketType } from "../../lib/codec/txn/opcodes.ts";
 import {
   bare,
   informPacket,
   leaderInfoPacket,
   newLeaderPacket,
   txnPacket,
-} from "../../lib/wire/packets.ts";
+} from "../../lib/codec/wire/packets.ts";
 import { bytesOf } from "../support/clients/hostile.ts";
 import { FakeLink } from "../support/fakes/link.ts";
 import { MemoryDisk } from "../support/fakes/memory_disk.ts";

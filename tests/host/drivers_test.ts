@@ -9,12 +9,12 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { describe, it } from "node:test";
 import { withLogFile } from "../../lib/cli/serve/log_file.ts";
-import { loadConfig } from "../../lib/config/config.ts";
+import { loadConfig } from "../../lib/server/config/config.ts";
 import { callsOffTheLoop } from "../../lib/host/disk/file_thread.ts";
 import { call, runLater } from "../../lib/host/disk/steps.ts";
-import { Peer } from "../../lib/peer/peer.ts";
-import { connect } from "../../lib/wiring/client.ts";
-import { hostPorts } from "../../lib/wiring/host_ports.ts";
+import { Peer } from "../../lib/server/peer/peer.ts";
+import { connect } from "../../lib/host/wiring/client.ts";
+import { hostPorts } from "../../lib/host/wiring/host_ports.ts";
 import { freePorts } from "../support/servers/java.ts";
 import { eventually, until, within } from "../support/until.ts";
 

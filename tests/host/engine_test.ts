@@ -8,7 +8,7 @@ import { describe, it } from "node:test";
 import { FLAGS } from "../../lib/host/system/engine.ts";
 import { GIB } from "../../lib/base/memory.ts";
 import { memoryLimit } from "../../lib/host/system/memory_limit.ts";
-import { ownPath } from "../../lib/launch/paths.ts";
+import { ownPath } from "../../lib/host/paths.ts";
 import { inPlace } from "../support/servers/zkpeer_process.ts";
 import { denoPath } from "../support/servers/zkpeer.ts";
 import { startChild } from "../support/servers/child.ts";

@@ -8,9 +8,9 @@ import { connect, createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, describe, it } from "node:test";
-import { loadConfig, parseMembership } from "../../lib/config/config.ts";
+import { loadConfig, parseMembership } from "../../lib/server/config/config.ts";
 import { SYSTEM_NAMES } from "../../lib/host/net/names.ts";
-import { serverSecurity } from "../../lib/wiring/tls_settings.ts";
+import { serverSecurity } from "../../lib/host/wiring/tls_settings.ts";
 import { issue } from "../support/pki/certificates.ts";
 import { pemStore, pemTrust } from "../support/pki/key_stores.ts";
 

@@ -3,11 +3,11 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { setTimeout as wait } from "node:timers/promises";
-import { loadConfig } from "../../lib/config/config.ts";
+import { loadConfig } from "../../lib/server/config/config.ts";
 import { listenerAddress, USUAL_IP_FLAGS } from "../../lib/host/net/address_order.ts";
 import { currentAddresses, Names, SYSTEM_NAMES } from "../../lib/host/net/names.ts";
 import { HostNetwork } from "../../lib/host/net/network.ts";
-import { loopbackComplaints } from "../../lib/wiring/loopback_check.ts";
+import { loopbackComplaints } from "../../lib/host/wiring/loopback_check.ts";
 
 /** Sources that answer when the test says so. `byServer` knows the names in `zone`. */
 function sources(zone = {}) {

@@ -22,7 +22,7 @@ import { refuseOldDeno } from "../../lib/host/system/runtime.ts";
 import { RevocationProofs } from "../../lib/host/tls/revocation_proofs.ts";
 import { LINGER } from "../../lib/host/net/socket_link.ts";
 import { TlsSecurity } from "../../lib/host/tls/tls.ts";
-import { Purpose } from "../../lib/tls/certificate.ts";
+import { Purpose } from "../../lib/server/tls/certificate.ts";
 import { networkContract } from "../support/contracts/network.ts";
 import { fakeIo, runHere } from "../support/fakes/io.ts";
 import { Seeded } from "../support/generate.ts";

@@ -9,8 +9,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, it } from "node:test";
 import { connect } from "node:tls";
-import { loadConfig } from "../../lib/config/config.ts";
-import { serverSecurity } from "../../lib/wiring/tls_settings.ts";
+import { loadConfig } from "../../lib/server/config/config.ts";
+import { serverSecurity } from "../../lib/host/wiring/tls_settings.ts";
 import { issue } from "../support/pki/certificates.ts";
 import { pemStore, pemTrust } from "../support/pki/key_stores.ts";
 

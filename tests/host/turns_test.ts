@@ -16,7 +16,7 @@ import { PIECE_BYTES } from "../../lib/host/net/socket_link.ts";
 import { CredentialFiles } from "../../lib/host/tls/credentials.ts";
 import { RevocationProofs } from "../../lib/host/tls/revocation_proofs.ts";
 import { TlsSecurity } from "../../lib/host/tls/tls.ts";
-import { inTurns } from "../../lib/peer/operators/in_turns.ts";
+import { inTurns } from "../../lib/server/peer/operators/in_turns.ts";
 import { Seeded } from "../support/generate.ts";
 import { issue } from "../support/pki/certificates.ts";
 import { pemStore, pemTrust } from "../support/pki/key_stores.ts";

@@ -7,9 +7,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, describe, it } from "node:test";
 import { OPEN_ACL, part, type ZkClient } from "../../lib/client/client.ts";
-import { connect } from "../../lib/wiring/connect.ts";
-import { writeCreateRequest, writeCreateTTLRequest } from "../../lib/records/client.ts";
-import { OpCode } from "../../lib/txn/opcodes.ts";
+import { connect } from "../../lib/host/wiring/connect.ts";
+import { writeCreateRequest, writeCreateTTLRequest } from "../../lib/codec/records/client.ts";
+import { OpCode } from "../../lib/codec/txn/opcodes.ts";
 import { javaUnavailable, prepare, standalone, type TestServer } from "../support/servers/java.ts";
 import { standaloneZkpeer } from "../support/servers/zkpeer.ts";
 

@@ -2,17 +2,17 @@
 // each member sends to which. It uses the members' own decoder, and also keeps what that cannot
 // read.
 
-import { outlookIn } from "../../lib/admin/outlook.ts";
+import { outlookIn } from "../../lib/server/admin/outlook.ts";
 import { isFault } from "../../lib/base/errors.ts";
-import type { Notification } from "../../lib/records/election.ts";
+import type { Notification } from "../../lib/codec/records/election.ts";
 import {
   type InitialMessage,
   isKnock,
   type NotificationForm,
   readInitialMessage,
   readNotification,
-} from "../../lib/wire/election.ts";
-import { ByteQueue, FrameSplitter, NOTIFICATION_MAX } from "../../lib/wire/frames.ts";
+} from "../../lib/codec/wire/election.ts";
+import { ByteQueue, FrameSplitter, NOTIFICATION_MAX } from "../../lib/codec/wire/frames.ts";
 import type { Tap } from "../support/servers/doors.ts";
 
 export interface Greeted {

@@ -5,7 +5,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { describe, it } from "node:test";
-import { ServerState } from "../../lib/zab/election/election.ts";
+import { ServerState } from "../../lib/server/zab/election/election.ts";
 import { rows } from "../support/rows.ts";
 import { javaUnavailable, SUPPORTED_RELEASES } from "../support/servers/java.ts";
 import { ensemble } from "../support/servers/java_ensemble.ts";

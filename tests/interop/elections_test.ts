@@ -5,7 +5,7 @@
 import assert from "node:assert/strict";
 import { rmSync } from "node:fs";
 import { after, before, describe, it } from "node:test";
-import { GREETING_V1 } from "../../lib/wire/election.ts";
+import { GREETING_V1 } from "../../lib/codec/wire/election.ts";
 import { ElectionTaps } from "./election_tap.ts";
 import { rows } from "../support/rows.ts";
 import { javaUnavailable } from "../support/servers/java.ts";

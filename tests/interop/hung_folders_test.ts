@@ -7,8 +7,8 @@ import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
-import { ownPath } from "../../lib/launch/paths.ts";
-import { connect } from "../../lib/wiring/client.ts";
+import { ownPath } from "../../lib/host/paths.ts";
+import { connect } from "../../lib/host/wiring/client.ts";
 import { fourLetter, freePorts } from "../support/servers/java.ts";
 import { standaloneZkpeer } from "../support/servers/zkpeer.ts";
 import { eventually, within } from "../support/until.ts";

@@ -7,8 +7,8 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "nod
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
-import { connect } from "../../lib/wiring/connect.ts";
-import { ErrorCode } from "../../lib/txn/opcodes.ts";
+import { connect } from "../../lib/host/wiring/connect.ts";
+import { ErrorCode } from "../../lib/codec/txn/opcodes.ts";
 import { install, scripts } from "../support/clients/install.ts";
 import { rows } from "../support/rows.ts";
 import {

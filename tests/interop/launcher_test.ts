@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import process from "node:process";
 import { it } from "node:test";
-import { ownPath } from "../../lib/launch/paths.ts";
+import { ownPath } from "../../lib/host/paths.ts";
 import { startChild } from "../support/servers/child.ts";
 import { inPlace } from "../support/servers/zkpeer_process.ts";
 import { eventually } from "../support/until.ts";

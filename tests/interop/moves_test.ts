@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { readdirSync } from "node:fs";
 import { join } from "node:path";
 import { it } from "node:test";
-import { OpCode } from "../../lib/txn/opcodes.ts";
+import { OpCode } from "../../lib/codec/txn/opcodes.ts";
 import { RawClient } from "../support/clients/raw_client.ts";
 import { runHere } from "../support/fakes/io.ts";
 import { rows } from "../support/rows.ts";

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { it } from "node:test";
 import { fileURLToPath } from "node:url";
-import { clientName, parseNameRules } from "../../lib/auth/kerberos_names.ts";
+import { clientName, parseNameRules } from "../../lib/server/auth/kerberos_names.ts";
 import { Seeded } from "../support/generate.ts";
 import { javaUnavailable, prepare, runJava } from "../support/servers/java.ts";
 

@@ -16,7 +16,7 @@ import {
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
-import { ownPath } from "../../lib/launch/paths.ts";
+import { ownPath } from "../../lib/host/paths.ts";
 import { output, run, service } from "../support/servers/archive.ts";
 import { fourLetter, freePorts } from "../support/servers/java.ts";
 import { denoPath } from "../support/servers/zkpeer.ts";

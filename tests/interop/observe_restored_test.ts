@@ -5,7 +5,7 @@ import assert from "node:assert/strict";
 import { mkdirSync, rmSync } from "node:fs";
 import { it } from "node:test";
 import { HostDisk } from "../../lib/host/disk/disk.ts";
-import { SnapshotWriter } from "../../lib/store/snapshot/writer.ts";
+import { SnapshotWriter } from "../../lib/server/store/snapshot/writer.ts";
 import { Script } from "../support/data/tree_txns.ts";
 import { runHere } from "../support/fakes/io.ts";
 import { javaUnavailable } from "../support/servers/java.ts";

@@ -7,7 +7,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { it } from "node:test";
 import { connect } from "../../mod.ts";
-import { startChild } from "../../lib/launch/child.ts";
+import { startChild } from "../../lib/host/launch/child.ts";
 import { rows } from "../support/rows.ts";
 import { compareVersions, fourLetter, javaUnavailable } from "../support/servers/java.ts";
 import { ensemble, type Member } from "../support/servers/java_ensemble.ts";

@@ -6,7 +6,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
-import { connect } from "../../lib/wiring/client.ts";
+import { connect } from "../../lib/host/wiring/client.ts";
 import { CALLS } from "../client/calls.ts";
 import { rows } from "../support/rows.ts";
 import { compareVersions, javaUnavailable, prepare, standalone } from "../support/servers/java.ts";

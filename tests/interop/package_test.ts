@@ -143,17 +143,19 @@ describe("the npm package", () => {
   });
 
   it("as packed: zkpeer/client loads no code of a server", () => {
-    const files = new Set([join(place, "packed/node_modules/zkpeer/dist/lib/wiring/client.js")]);
+    const files = new Set([
+      join(place, "packed/node_modules/zkpeer/dist/lib/host/wiring/client.js"),
+    ]);
     const rooms = new Set();
     for (const file of files) {
       const code = readFileSync(file, "utf8");
       for (const [, path] of code.matchAll(/(?:from|import) "(\.[^"]+)"/g)) {
         files.add(join(dirname(file), path));
       }
-      for (const [, room] of code.matchAll(/^\/\/ lib\/(\w+)\//gm)) rooms.add(room);
+      for (const [, room] of code.matchAll(/^\/\/ lib\/(?:server\/)?(\w+)\//gm)) rooms.add(room);
     }
     assert.deepEqual(
-      ["client", "server", "peer", "zab", "store", "admin", "cli"].filter((room) =>
+      ["client", "requests", "peer", "zab", "store", "admin", "cli"].filter((room) =>
         rooms.has(room)
       ),
       ["client"],

@@ -6,7 +6,7 @@ import { mkdtempSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { it } from "node:test";
-import { connect } from "../../lib/wiring/connect.ts";
+import { connect } from "../../lib/host/wiring/connect.ts";
 import { RawClient } from "../support/clients/raw_client.ts";
 import { issue } from "../support/pki/certificates.ts";
 import { pemStore, pemTrust } from "../support/pki/key_stores.ts";

@@ -5,7 +5,7 @@ import { execFileSync } from "node:child_process";
 import { join } from "node:path";
 import { describe, it } from "node:test";
 import { connect, startEnsemble } from "../../mod.ts";
-import { METRIC_KINDS } from "../../lib/admin/metric_names.ts";
+import { METRIC_KINDS } from "../../lib/server/admin/metric_names.ts";
 import { install } from "../support/clients/install.ts";
 import { freePorts } from "../support/servers/java.ts";
 

@@ -5,7 +5,7 @@ import assert from "node:assert/strict";
 import { dirname } from "node:path";
 import { it } from "node:test";
 import { NEWEST_KNOWN } from "../../lib/cli/serve/java_defaults.ts";
-import { KEYS } from "../../lib/config/keys_access.ts";
+import { KEYS } from "../../lib/server/config/keys_access.ts";
 import { rows } from "../support/rows.ts";
 import {
   compareVersions,

@@ -1,4 +1,4 @@
-// lib/remote reads the answers of real Java servers, by words and by pages.
+// lib/tools/remote reads the answers of real Java servers, by words and by pages.
 
 import assert from "node:assert/strict";
 import { mkdtempSync, rmSync } from "node:fs";
@@ -6,9 +6,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { it } from "node:test";
 import { hex } from "../../lib/base/ids.ts";
-import { clientsOf, factsOf } from "../../lib/remote/facts.ts";
-import { askMember } from "../../lib/remote/words.ts";
-import { connect, hostRemote } from "../../lib/wiring/connect.ts";
+import { clientsOf, factsOf } from "../../lib/tools/remote/facts.ts";
+import { askMember } from "../../lib/tools/remote/words.ts";
+import { connect, hostRemote } from "../../lib/host/wiring/connect.ts";
 import { rows } from "../support/rows.ts";
 import { freePorts, javaUnavailable, prepare, standalone } from "../support/servers/java.ts";
 

@@ -6,7 +6,7 @@ import assert from "node:assert/strict";
 import { rmSync } from "node:fs";
 import { describe, it } from "node:test";
 import { setTimeout as wait } from "node:timers/promises";
-import { ErrorCode } from "../../lib/txn/opcodes.ts";
+import { ErrorCode } from "../../lib/codec/txn/opcodes.ts";
 import { soundness } from "../support/chaos/chaos.ts";
 import { furnish, LiveClient } from "../support/chaos/history_live.ts";
 import { rows } from "../support/rows.ts";

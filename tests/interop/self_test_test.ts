@@ -3,7 +3,7 @@
 
 import assert from "node:assert/strict";
 import { it } from "node:test";
-import { Purpose } from "../../lib/tls/certificate.ts";
+import { Purpose } from "../../lib/server/tls/certificate.ts";
 import { javaUnavailable } from "../support/servers/java.ts";
 import { MixedEnsemble, OURS } from "../support/servers/mixed_ensemble.ts";
 import { hangDisk, lasting, secure, slowDiskLibrary, using } from "../support/servers/secured.ts";

@@ -8,9 +8,9 @@ import { after, before, describe, it } from "node:test";
 import { ZOOKEEPER_VERSION } from "../../lib/base/version.ts";
 import { runLine } from "../../lib/cli/shell/interpreter.ts";
 import { ShellState } from "../../lib/cli/shell/state.ts";
-import { ownPath } from "../../lib/launch/paths.ts";
-import { findTarget } from "../../lib/remote/target.ts";
-import { hostRemote } from "../../lib/wiring/connect.ts";
+import { ownPath } from "../../lib/host/paths.ts";
+import { findTarget } from "../../lib/tools/remote/target.ts";
+import { hostRemote } from "../../lib/host/wiring/connect.ts";
 import { fakeIo, runHere, withInput } from "../support/fakes/io.ts";
 import {
   javaTools,

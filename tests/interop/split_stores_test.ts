@@ -9,7 +9,7 @@ import { request } from "node:https";
 import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
 import { connect } from "node:tls";
-import { Purpose } from "../../lib/tls/certificate.ts";
+import { Purpose } from "../../lib/server/tls/certificate.ts";
 import { issue } from "../support/pki/certificates.ts";
 import { opensslStore, pemStore, pemTrust } from "../support/pki/key_stores.ts";
 import { freePorts, javaUnavailable } from "../support/servers/java.ts";

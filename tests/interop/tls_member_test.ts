@@ -7,7 +7,7 @@ import { get } from "node:https";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
-import { connect } from "../../lib/wiring/connect.ts";
+import { connect } from "../../lib/host/wiring/connect.ts";
 import { issue } from "../support/pki/certificates.ts";
 import { pemStore, pemTrust } from "../support/pki/key_stores.ts";
 import { TlsProbe } from "../support/pki/tls_probe.ts";

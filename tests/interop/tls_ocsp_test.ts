@@ -8,7 +8,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, it } from "node:test";
 import { connect } from "node:tls";
-import { Purpose } from "../../lib/tls/certificate.ts";
+import { Purpose } from "../../lib/server/tls/certificate.ts";
 import { issue, revoke } from "../support/pki/certificates.ts";
 import { javaUnavailable, prepare, standalone } from "../support/servers/java.ts";
 import { pemStore, pemTrust } from "../support/pki/key_stores.ts";

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { rmSync } from "node:fs";
 import { after, before, describe, it } from "node:test";
-import { digestIdOf } from "../../lib/auth/mod.ts";
+import { digestIdOf } from "../../lib/server/auth/mod.ts";
 import { digestAcl, part } from "../../mod.ts";
 import { CHROMIUM, openBrowser } from "../support/clients/browser.ts";
 import { runHere } from "../support/fakes/io.ts";

@@ -6,9 +6,9 @@ import { mkdirSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { fileURLToPath } from "node:url";
 import { it } from "node:test";
-import { loadConfig } from "../../lib/config/config.ts";
-import { KEYS } from "../../lib/config/keys_access.ts";
-import { isStrictSwitch } from "../../lib/config/security_names.ts";
+import { loadConfig } from "../../lib/server/config/config.ts";
+import { KEYS } from "../../lib/server/config/keys_access.ts";
+import { isStrictSwitch } from "../../lib/server/config/security_names.ts";
 import { rows } from "../support/rows.ts";
 import { javaUnavailable, prepare, runJava } from "../support/servers/java.ts";
 

@@ -9,7 +9,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
 import { fileURLToPath } from "node:url";
-import { writeAuth } from "../../lib/wire/payloads.ts";
+import { writeAuth } from "../../lib/codec/wire/payloads.ts";
 import { decodeCapture, OpCode, startServer } from "../../mod.ts";
 import {
   b32,

@@ -4,7 +4,7 @@
 
 import { strict as assert } from "node:assert";
 import { describe, it } from "node:test";
-import { OpCode } from "../../lib/txn/opcodes.ts";
+import { OpCode } from "../../lib/codec/txn/opcodes.ts";
 import { exclusions } from "../support/differential/known.ts";
 import { generateSteps } from "../support/differential/generate.ts";
 import { JAVA_VERSION } from "../support/differential/servers.ts";

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { devNull } from "node:os";
 import { it } from "node:test";
-import { startChild } from "../../lib/launch/child.ts";
+import { startChild } from "../../lib/host/launch/child.ts";
 
 it("a child can be stopped between its end and the news of it", async () => {
   const children = [1, 2].map(() => startChild(["true"], { logFile: devNull }));

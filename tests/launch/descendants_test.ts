@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { Descendants } from "../../lib/launch/descendants.ts";
+import { Descendants } from "../../lib/host/launch/descendants.ts";
 
 const row = (pid, parent, session, startedAt = 100, hasEnded = false) => ({
   pid,

@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import * as fs from "node:fs";
 import { join } from "node:path";
 import { it } from "node:test";
-import { startChild } from "../../lib/launch/child.ts";
+import { startChild } from "../../lib/host/launch/child.ts";
 import { connect, startEnsemble, startServer } from "../../mod.ts";
 import { CHANGES, inServer } from "../cli/server_folders.ts";
 import { runHere } from "../support/fakes/io.ts";

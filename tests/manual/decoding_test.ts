@@ -22,7 +22,9 @@ it("recorded captures are decoded as the page shows", async () => {
 });
 
 it("each finding is in the page's table, or in one that it links", () => {
-  const [, union] = /interface Finding [^]*?what:([^;]*)/.exec(read("lib/capture/message.ts"));
+  const [, union] = /interface Finding [^]*?what:([^;]*)/.exec(
+    read("lib/tools/capture/message.ts"),
+  );
   const names = union.match(/(?<=\| ")[^"]+/g);
   assert.ok(names.length > 30, union);
   const pages = ["debug/decoding", "debug/applications", "protocol/failures"];

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { mayHaveEpoll } from "../../lib/host/net/epoll/load.ts";
-import { OpCode } from "../../lib/txn/opcodes.ts";
+import { OpCode } from "../../lib/codec/txn/opcodes.ts";
 import { held } from "../peer/held_clients.ts";
 import { runHere } from "../support/fakes/io.ts";
 import { FakeServer } from "../support/fakes/server.ts";

@@ -5,7 +5,7 @@ import * as fs from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { main } from "../../lib/cli/main.ts";
-import { startChild } from "../../lib/launch/child.ts";
+import { startChild } from "../../lib/host/launch/child.ts";
 import { connect, startEnsemble } from "../../mod.ts";
 import { fakeIo, runHere } from "../support/fakes/io.ts";
 import type { Sample } from "../support/samples.ts";

@@ -1,7 +1,7 @@
 // Formats the notes of a simulated server as `zkpeer serve` does.
 
 import { Log } from "../../lib/cli/frame/log.ts";
-import { parseLevels } from "../../lib/config/log_levels.ts";
+import { parseLevels } from "../../lib/server/config/log_levels.ts";
 import { fakeIo } from "../support/fakes/io.ts";
 
 export function textLog(sid) {

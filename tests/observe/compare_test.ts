@@ -2,8 +2,8 @@
 
 import assert from "node:assert/strict";
 import { it } from "node:test";
-import { digestsOf } from "../../lib/remote/facts.ts";
-import { commonTop, digestsAgree, judge, type Seen } from "../../lib/observe/compare.ts";
+import { digestsOf } from "../../lib/tools/remote/facts.ts";
+import { commonTop, digestsAgree, judge, type Seen } from "../../lib/tools/observe/compare.ts";
 
 const stat = {
   czxid: 1n,

@@ -2,19 +2,19 @@
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { Activity, WINDOW_SECONDS } from "../../lib/observe/activity.ts";
-import { fitted, readable, widthOf } from "../../lib/text/safe.ts";
-import { TreeState } from "../../lib/usage/state/tree_state.ts";
-import { frameOf, plainLines } from "../../lib/observe/top_screen.ts";
-import { noCounts } from "../../lib/usage/counts.ts";
-import { Ledger } from "../../lib/usage/ledger.ts";
-import { widerPath } from "../../lib/usage/names.ts";
-import { TopScreen } from "../../lib/usage/screen.ts";
-import { rateText } from "../../lib/usage/table.ts";
-import { ErrorCode, OpCode } from "../../lib/txn/opcodes.ts";
-import { makeTxn, type TxnBody } from "../../lib/txn/txn.ts";
+import { Activity, WINDOW_SECONDS } from "../../lib/tools/observe/activity.ts";
+import { fitted, readable, widthOf } from "../../lib/base/text/safe.ts";
+import { TreeState } from "../../lib/server/usage/state/tree_state.ts";
+import { frameOf, plainLines } from "../../lib/tools/observe/top_screen.ts";
+import { noCounts } from "../../lib/server/usage/counts.ts";
+import { Ledger } from "../../lib/server/usage/ledger.ts";
+import { widerPath } from "../../lib/server/usage/names.ts";
+import { TopScreen } from "../../lib/server/usage/screen.ts";
+import { rateText } from "../../lib/server/usage/table.ts";
+import { ErrorCode, OpCode } from "../../lib/codec/txn/opcodes.ts";
+import { makeTxn, type TxnBody } from "../../lib/codec/txn/txn.ts";
 import { createPart, errorPart } from "../support/data/tree_txns.ts";
-import { Tree } from "../../lib/tree/tree.ts";
+import { Tree } from "../../lib/server/tree/tree.ts";
 import { treeOptions } from "../support/data/store_kit.ts";
 import { Samples } from "../support/samples.ts";
 

@@ -16,14 +16,14 @@ import {
   startServer,
 } from "../../lib/testbed/embed.ts";
 import { connect, ZkError } from "../../mod.ts";
-import { snappyChunks, snappyHeader } from "../../lib/store/snapshot/snappy.ts";
-import { ErrorCode } from "../../lib/txn/opcodes.ts";
-import { Summary } from "../../lib/admin/metrics.ts";
+import { snappyChunks, snappyHeader } from "../../lib/server/store/snapshot/snappy.ts";
+import { ErrorCode } from "../../lib/codec/txn/opcodes.ts";
+import { Summary } from "../../lib/server/admin/metrics.ts";
 import { HostClock } from "../../lib/host/clock.ts";
 import { HostDisk } from "../../lib/host/disk/disk.ts";
 import { HostNetwork } from "../../lib/host/net/network.ts";
 import { HostRandom } from "../../lib/host/random.ts";
-import { Peer } from "../../lib/peer/peer.ts";
+import { Peer } from "../../lib/server/peer/peer.ts";
 import type { Http, HttpExchange } from "../../lib/ports.ts";
 import { defaultConfig } from "../support/default_config.ts";
 import { http, type HttpAnswer } from "../support/clients/http.ts";

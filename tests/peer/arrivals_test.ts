@@ -4,8 +4,13 @@
 import assert from "node:assert/strict";
 import { Buffer } from "node:buffer";
 import { describe, it } from "node:test";
-import { GREETING_MAX, greetingWith, Lobby, WAITING_MAX } from "../../lib/peer/links/lobby.ts";
-import { passwordOf } from "../../lib/server/passwords.ts";
+import {
+  GREETING_MAX,
+  greetingWith,
+  Lobby,
+  WAITING_MAX,
+} from "../../lib/server/peer/links/lobby.ts";
+import { passwordOf } from "../../lib/server/requests/passwords.ts";
 import { CLIENT_PORT } from "../../lib/sim/cluster.ts";
 import { SimNetwork } from "../../lib/sim/network.ts";
 import { Process } from "../../lib/sim/world.ts";

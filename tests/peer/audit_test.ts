@@ -2,10 +2,10 @@
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { digestIdOf } from "../../lib/auth/schemes.ts";
+import { digestIdOf } from "../../lib/server/auth/schemes.ts";
 import { OPEN_ACL, part } from "../../lib/client/client.ts";
-import { writeCreateRequest } from "../../lib/records/client.ts";
-import { OpCode } from "../../lib/txn/opcodes.ts";
+import { writeCreateRequest } from "../../lib/codec/records/client.ts";
+import { OpCode } from "../../lib/codec/txn/opcodes.ts";
 import { HeldClients } from "./held_clients.ts";
 
 /** `story` gets a client of a follower, and that member's lines from `operation=` on. */

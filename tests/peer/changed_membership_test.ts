@@ -3,9 +3,9 @@
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { configText, parseMembership } from "../../lib/config/config.ts";
-import { changedMembership } from "../../lib/peer/changed_membership.ts";
-import { ErrorCode } from "../../lib/txn/opcodes.ts";
+import { configText, parseMembership } from "../../lib/server/config/config.ts";
+import { changedMembership } from "../../lib/server/peer/changed_membership.ts";
+import { ErrorCode } from "../../lib/codec/txn/opcodes.ts";
 
 const { BADARGUMENTS, MARSHALLINGERROR } = ErrorCode;
 const THREE = "server.1=a:1:2:participant;0.0.0.0:9\nserver.2=b:1:2:participant;0.0.0.0:9\n" +

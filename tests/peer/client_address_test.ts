@@ -2,9 +2,9 @@
 
 import assert from "node:assert/strict";
 import { it } from "node:test";
-import { DEFAULT_AUTH } from "../../lib/auth/mod.ts";
+import { DEFAULT_AUTH } from "../../lib/server/auth/mod.ts";
 import { Fault } from "../../lib/base/errors.ts";
-import { ClientListener } from "../../lib/peer/links/clients.ts";
+import { ClientListener } from "../../lib/server/peer/links/clients.ts";
 
 const ALL = "0.0.0.0";
 const TAKEN = "10.0.0.9";

@@ -3,7 +3,7 @@
 
 import assert from "node:assert/strict";
 import { describe } from "node:test";
-import { ClientHold } from "../../lib/peer/client_hold.ts";
+import { ClientHold } from "../../lib/server/peer/client_hold.ts";
 import { FakeLearner } from "../support/fakes/learner.ts";
 import { it } from "../support/fakes/story.ts";
 import { FakeTime } from "../support/fakes/time.ts";

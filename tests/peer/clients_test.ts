@@ -3,8 +3,8 @@
 
 import assert from "node:assert/strict";
 import { describe } from "node:test";
-import { DEFAULT_AUTH } from "../../lib/auth/mod.ts";
-import { ClientListener } from "../../lib/peer/links/clients.ts";
+import { DEFAULT_AUTH } from "../../lib/server/auth/mod.ts";
+import { ClientListener } from "../../lib/server/peer/links/clients.ts";
 import type { Clock, Link, Network } from "../../lib/ports.ts";
 import { defaultServerOptions } from "../support/fakes/options.ts";
 import { FakeLink } from "../support/fakes/link.ts";

@@ -19,7 +19,7 @@ import { join } from "node:path";
 import { describe, it } from "node:test";
 import { setTimeout as wait } from "node:timers/promises";
 import { type ZkClient, ZkError } from "../../lib/client/client.ts";
-import { ErrorCode } from "../../lib/txn/opcodes.ts";
+import { ErrorCode } from "../../lib/codec/txn/opcodes.ts";
 import { http } from "../support/clients/http.ts";
 import { fourLetter, freePorts, type TestServer } from "../support/servers/java.ts";
 import { mountProblem, onSmallDisk, type SmallDisk } from "../support/servers/small_disk.ts";

@@ -8,9 +8,9 @@ import { Fault } from "../../lib/base/errors.ts";
 import type { Sid } from "../../lib/base/ids.ts";
 import { HostClock } from "../../lib/host/clock.ts";
 import { HostNetwork } from "../../lib/host/net/network.ts";
-import { ElectionService } from "../../lib/peer/links/election.ts";
-import { electorateOf } from "../../lib/peer/settings.ts";
-import { Output } from "../../lib/codec/output.ts";
+import { ElectionService } from "../../lib/server/peer/links/election.ts";
+import { electorateOf } from "../../lib/server/peer/settings.ts";
+import { Output } from "../../lib/codec/bytes/output.ts";
 import type { Address, Closable, Link, Network } from "../../lib/ports.ts";
 import { Process, SimClock, World } from "../../lib/sim/world.ts";
 import {
@@ -19,12 +19,12 @@ import {
   notificationFrame,
   readInitialMessage,
   writeInitialMessage,
-} from "../../lib/wire/election.ts";
-import { NOTIFICATION_MAX } from "../../lib/wire/frames.ts";
-import { loadConfig, parseMembership } from "../../lib/config/config.ts";
+} from "../../lib/codec/wire/election.ts";
+import { NOTIFICATION_MAX } from "../../lib/codec/wire/frames.ts";
+import { loadConfig, parseMembership } from "../../lib/server/config/config.ts";
 import { FakeLink } from "../support/fakes/link.ts";
-import { ELECTION_DEFAULTS, type Electorate } from "../../lib/zab/election/election.ts";
-import { MESH_DEFAULTS } from "../../lib/zab/election/mesh.ts";
+import { ELECTION_DEFAULTS, type Electorate } from "../../lib/server/zab/election/election.ts";
+import { MESH_DEFAULTS } from "../../lib/server/zab/election/mesh.ts";
 import { until } from "../support/until.ts";
 
 const HOST = "127.0.0.1";

@@ -3,9 +3,9 @@
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { EmptyVoter } from "../../lib/peer/empty_voter.ts";
-import { NO_HISTORY, UNKNOWN_HISTORY } from "../../lib/zab/election/census.ts";
-import { ServerState } from "../../lib/zab/election/election.ts";
+import { EmptyVoter } from "../../lib/server/peer/empty_voter.ts";
+import { NO_HISTORY, UNKNOWN_HISTORY } from "../../lib/server/zab/election/census.ts";
+import { ServerState } from "../../lib/server/zab/election/election.ts";
 import { ManualClock } from "../support/data/store_kit.ts";
 
 const voteOf = (zxid) => ({ zxid, peerEpoch: zxid > 0n ? 1n : 0n });

@@ -7,7 +7,7 @@ import { ELECTION_PORT } from "../../lib/sim/cluster.ts";
 import { SimNetwork } from "../../lib/sim/network.ts";
 import { prepareDisk } from "../../lib/sim/script_disk.ts";
 import { Process } from "../../lib/sim/world.ts";
-import { notificationFrame } from "../../lib/wire/election.ts";
+import { notificationFrame } from "../../lib/codec/wire/election.ts";
 import { Ensemble, forget, INITIALIZE, stories, told } from "./empty_voters.ts";
 
 const FIRST_VOTE = { state: 0, zxid: 0n, electionEpoch: 1n, peerEpoch: 0n, version: 2, config: "" };

@@ -10,13 +10,13 @@ import { after, before, describe, it } from "node:test";
 import { setTimeout as wait } from "node:timers/promises";
 import { type Zxid, zxidOf } from "../../lib/base/ids.ts";
 import { ZkClient } from "../../lib/client/client.ts";
-import { Output } from "../../lib/codec/output.ts";
+import { Output } from "../../lib/codec/bytes/output.ts";
 import { HostClock } from "../../lib/host/clock.ts";
 import { HostNetwork } from "../../lib/host/net/network.ts";
-import type { QuorumPacket } from "../../lib/records/quorum.ts";
-import { PacketType } from "../../lib/txn/opcodes.ts";
-import { SNAPSHOT_SIGNATURE } from "../../lib/wire/learner.ts";
-import { bare, leaderInfoPacket, txnPacket } from "../../lib/wire/packets.ts";
+import type { QuorumPacket } from "../../lib/codec/records/quorum.ts";
+import { PacketType } from "../../lib/codec/txn/opcodes.ts";
+import { SNAPSHOT_SIGNATURE } from "../../lib/codec/wire/learner.ts";
+import { bare, leaderInfoPacket, txnPacket } from "../../lib/codec/wire/packets.ts";
 import {
   FAKE,
   FakeLeader,

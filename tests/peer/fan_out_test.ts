@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { it } from "node:test";
 import { HostClock } from "../../lib/host/clock.ts";
-import { OpCode } from "../../lib/txn/opcodes.ts";
+import { OpCode } from "../../lib/codec/txn/opcodes.ts";
 import { frameOf } from "../support/planted_faults/faulty_client.ts";
 import { until } from "../support/until.ts";
 import { existsFrame, withClients } from "./socketless.ts";

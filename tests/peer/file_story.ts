@@ -4,11 +4,11 @@
 import assert from "node:assert/strict";
 import process from "node:process";
 import { atOnce } from "../../lib/base/steps.ts";
-import { loadConfig } from "../../lib/config/config.ts";
+import { loadConfig } from "../../lib/server/config/config.ts";
 import { SimDisk } from "../../lib/sim/disk.ts";
 import { SimFile } from "../../lib/sim/file.ts";
-import { versionDirs } from "../../lib/store/data_dirs.ts";
-import { survey } from "../../lib/store/survey.ts";
+import { versionDirs } from "../../lib/server/store/data_dirs.ts";
+import { survey } from "../../lib/server/store/survey.ts";
 import { Trial } from "../sim/verdict_run.ts";
 
 export const SEEDS = Number(process.env.SEEDS ?? 1);

@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { guestConfig } from "../../lib/peer/guest/config.ts";
+import { guestConfig } from "../../lib/server/peer/guest/config.ts";
 import { SimRandom } from "../../lib/sim/world.ts";
 
 const at = (host) => ({ host, port: 9 });

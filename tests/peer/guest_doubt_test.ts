@@ -3,9 +3,9 @@
 import assert from "node:assert/strict";
 import { readdirSync, readFileSync } from "node:fs";
 import { it } from "node:test";
-import { parseMembership } from "../../lib/config/config.ts";
-import { doubtMsOf } from "../../lib/peer/guest/doubt.ts";
-import { ServerState } from "../../lib/zab/election/election.ts";
+import { parseMembership } from "../../lib/server/config/config.ts";
+import { doubtMsOf } from "../../lib/server/peer/guest/doubt.ts";
+import { ServerState } from "../../lib/server/zab/election/election.ts";
 
 const membership = parseMembership([1, 2, 3].map((n) => `server.${n}=zk${n}:2888:3888`).join("\n"));
 const CONFIG = { membership, tickTimeMs: 2000, initLimitTicks: 10, syncLimitTicks: 3 };

@@ -3,11 +3,11 @@
 
 import assert from "node:assert/strict";
 import { it } from "node:test";
-import { guestConfig } from "../../lib/peer/guest/config.ts";
-import { LeaderSearch } from "../../lib/peer/guest/search.ts";
+import { guestConfig } from "../../lib/server/peer/guest/config.ts";
+import { LeaderSearch } from "../../lib/server/peer/guest/search.ts";
 import { Process, SimClock, World } from "../../lib/sim/world.ts";
-import { notificationFrame } from "../../lib/wire/election.ts";
-import { ServerState } from "../../lib/zab/election/election.ts";
+import { notificationFrame } from "../../lib/codec/wire/election.ts";
+import { ServerState } from "../../lib/server/zab/election/election.ts";
 
 const LIST = [1, 2, 3].map((sid) => `server.${sid}=zk${sid}:2888:3888`);
 const WITH_PORTS = LIST.map((line) => `${line};2181`);

@@ -4,17 +4,17 @@
 import assert from "node:assert/strict";
 import { Buffer } from "node:buffer";
 import { describe, it } from "node:test";
-import { parseMembership } from "../../lib/config/config.ts";
-import { sourceOf } from "../../lib/feed/peer_source.ts";
-import { missedCount } from "../../lib/peer/guest/gap.ts";
-import { freeSessionByte } from "../../lib/peer/guest/ids.ts";
-import { LAG_MAX, PAUSE_MAX, Pauses } from "../../lib/peer/guest/pace.ts";
+import { parseMembership } from "../../lib/server/config/config.ts";
+import { sourceOf } from "../../lib/tools/feed/peer_source.ts";
+import { missedCount } from "../../lib/server/peer/guest/gap.ts";
+import { freeSessionByte } from "../../lib/server/peer/guest/ids.ts";
+import { LAG_MAX, PAUSE_MAX, Pauses } from "../../lib/server/peer/guest/pace.ts";
 import { Cluster, ELECTION_PORT, memberLine, QUORUM_PORT } from "../../lib/sim/cluster.ts";
 import { SimDisk } from "../../lib/sim/disk.ts";
 import { GuestMachine } from "../../lib/sim/guest_machine.ts";
 import { SimClient } from "../../lib/sim/workload.ts";
 import { SimRandom, World } from "../../lib/sim/world.ts";
-import { filesOf } from "../../lib/store/names.ts";
+import { filesOf } from "../../lib/server/store/names.ts";
 import { HeldClients } from "./held_clients.ts";
 
 const ALL = [1n, 2n, 3n].map((sid) => memberLine(sid, false));

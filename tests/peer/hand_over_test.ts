@@ -3,8 +3,8 @@
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { HandOver } from "../../lib/peer/roles/hand_over.ts";
-import { StepDown } from "../../lib/peer/step_down.ts";
+import { HandOver } from "../../lib/server/peer/roles/hand_over.ts";
+import { StepDown } from "../../lib/server/peer/step_down.ts";
 import { FakeTime } from "../support/fakes/time.ts";
 
 describe("a hand-over", () => {

@@ -5,7 +5,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { Fault } from "../../lib/base/errors.ts";
 import { QUORUM_PORT } from "../../lib/sim/cluster.ts";
-import { ErrorCode } from "../../lib/txn/opcodes.ts";
+import { ErrorCode } from "../../lib/codec/txn/opcodes.ts";
 import { held, HeldClients, TIMEOUT_MS } from "./held_clients.ts";
 
 const LOST = { code: ErrorCode.CONNECTIONLOSS };

@@ -3,11 +3,11 @@
 
 import assert from "node:assert/strict";
 import { it } from "node:test";
-import { servingFacts } from "../../lib/admin/facts.ts";
-import { outlookIn, outlookLine } from "../../lib/admin/outlook.ts";
-import { statusOf } from "../../lib/admin/status.ts";
-import { LateLoop } from "../../lib/peer/operators/late_loop.ts";
-import { unknownMember } from "../../lib/remote/probe.ts";
+import { servingFacts } from "../../lib/server/admin/facts.ts";
+import { outlookIn, outlookLine } from "../../lib/server/admin/outlook.ts";
+import { statusOf } from "../../lib/server/admin/status.ts";
+import { LateLoop } from "../../lib/server/peer/operators/late_loop.ts";
+import { unknownMember } from "../../lib/tools/remote/probe.ts";
 import { Seeded } from "../support/generate.ts";
 
 /** A process in a group that has run for long without being throttled. */

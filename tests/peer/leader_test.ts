@@ -4,19 +4,19 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { Zxid } from "../../lib/base/ids.ts";
-import { Output } from "../../lib/codec/output.ts";
-import { memberGauges } from "../../lib/peer/operators/member_view.ts";
+import { Output } from "../../lib/codec/bytes/output.ts";
+import { memberGauges } from "../../lib/server/peer/operators/member_view.ts";
 import type { Link } from "../../lib/ports.ts";
-import { type QuorumPacket, writeQuorumPacket } from "../../lib/records/quorum.ts";
-import { writeCreateRequest } from "../../lib/records/client.ts";
-import { LOCAL } from "../../lib/server/request.ts";
+import { type QuorumPacket, writeQuorumPacket } from "../../lib/codec/records/quorum.ts";
+import { writeCreateRequest } from "../../lib/codec/records/client.ts";
+import { LOCAL } from "../../lib/server/requests/request.ts";
 import { Cluster, type Node } from "../../lib/sim/cluster.ts";
 import { SimNetwork } from "../../lib/sim/network.ts";
 import { DATA, prepareDisk, zxidsOf } from "../../lib/sim/script_disk.ts";
 import { Process, World } from "../../lib/sim/world.ts";
-import { OpCode, PacketType } from "../../lib/txn/opcodes.ts";
-import { PacketReader, type SnapshotPart } from "../../lib/wire/learner.ts";
-import { ackEpochPacket, bare, helloPacket } from "../../lib/wire/packets.ts";
+import { OpCode, PacketType } from "../../lib/codec/txn/opcodes.ts";
+import { PacketReader, type SnapshotPart } from "../../lib/codec/wire/learner.ts";
+import { ackEpochPacket, bare, helloPacket } from "../../lib/codec/wire/packets.ts";
 import { requestPacket, shown } from "../support/fakes/zab.ts";
 
 const ACK = (zxid: Zxid): QuorumPacket => bare(PacketType.ACK, zxid);

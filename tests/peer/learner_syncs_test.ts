@@ -3,10 +3,10 @@
 import assert from "node:assert/strict";
 import { it } from "node:test";
 import { MIB } from "../../lib/base/memory.ts";
-import { PacketLink } from "../../lib/peer/links/packet_link.ts";
-import { LearnerSyncs } from "../../lib/peer/roles/learner_syncs.ts";
-import { OpCode } from "../../lib/txn/opcodes.ts";
-import { makeTxn } from "../../lib/txn/txn.ts";
+import { PacketLink } from "../../lib/server/peer/links/packet_link.ts";
+import { LearnerSyncs } from "../../lib/server/peer/roles/learner_syncs.ts";
+import { OpCode } from "../../lib/codec/txn/opcodes.ts";
+import { makeTxn } from "../../lib/codec/txn/txn.ts";
 
 function txnAt(zxid) {
   const header = { clientId: 1n, cxid: 1, zxid, time: 0n, type: OpCode.setData };

@@ -1,13 +1,18 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { Zxid } from "../../lib/base/ids.ts";
-import { Output } from "../../lib/codec/output.ts";
-import type { Txn } from "../../lib/txn/txn.ts";
-import { OpCode, PacketType } from "../../lib/txn/opcodes.ts";
-import { makeTxn } from "../../lib/txn/txn.ts";
-import { SNAPSHOT_SIGNATURE } from "../../lib/wire/learner.ts";
-import { planCatchUp } from "../../lib/zab/serving/catch_up.ts";
-import { bare, leaderInfoPacket, newLeaderPacket, txnPacket } from "../../lib/wire/packets.ts";
+import { Output } from "../../lib/codec/bytes/output.ts";
+import type { Txn } from "../../lib/codec/txn/txn.ts";
+import { OpCode, PacketType } from "../../lib/codec/txn/opcodes.ts";
+import { makeTxn } from "../../lib/codec/txn/txn.ts";
+import { SNAPSHOT_SIGNATURE } from "../../lib/codec/wire/learner.ts";
+import { planCatchUp } from "../../lib/server/zab/serving/catch_up.ts";
+import {
+  bare,
+  leaderInfoPacket,
+  newLeaderPacket,
+  txnPacket,
+} from "../../lib/codec/wire/packets.ts";
 import { Harness, LEADER_AT, TestMember } from "./role_harness.ts";
 import { treeAfter } from "../support/data/store_open.ts";
 import { zx } from "../support/fakes/zab.ts";

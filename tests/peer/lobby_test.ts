@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { Buffer } from "node:buffer";
 import { describe, it } from "node:test";
-import { GREETING_MAX, Lobby } from "../../lib/peer/links/lobby.ts";
+import { GREETING_MAX, Lobby } from "../../lib/server/peer/links/lobby.ts";
 import { ManualClock } from "../support/data/store_kit.ts";
 import { FakeLink } from "../support/fakes/link.ts";
 

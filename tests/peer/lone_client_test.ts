@@ -4,8 +4,8 @@
 import assert from "node:assert/strict";
 import { Buffer } from "node:buffer";
 import { describe, it } from "node:test";
-import { LONE_AFTER, SHARED_EVERY } from "../../lib/peer/links/lone_client.ts";
-import { OpCode } from "../../lib/txn/opcodes.ts";
+import { LONE_AFTER, SHARED_EVERY } from "../../lib/server/peer/links/lone_client.ts";
+import { OpCode } from "../../lib/codec/txn/opcodes.ts";
 import { frameOf } from "../support/planted_faults/faulty_client.ts";
 import { existsFrame, withClients } from "./socketless.ts";
 

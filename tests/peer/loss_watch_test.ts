@@ -4,7 +4,12 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { zxidOf } from "../../lib/base/ids.ts";
-import { DATA_DIFFERS, DATA_LOST, DATA_MAY_BE_LOST, LossWatch } from "../../lib/peer/loss_watch.ts";
+import {
+  DATA_DIFFERS,
+  DATA_LOST,
+  DATA_MAY_BE_LOST,
+  LossWatch,
+} from "../../lib/server/peer/loss_watch.ts";
 import {
   createPart,
   deletePart,

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { Fault } from "../../lib/base/errors.ts";
-import { type LoopHandler, MachineLoop } from "../../lib/peer/machine_loop.ts";
+import { type LoopHandler, MachineLoop } from "../../lib/server/peer/machine_loop.ts";
 import { ManualClock } from "../support/data/store_kit.ts";
 
 /** Answers each event with the effects that its text names. */

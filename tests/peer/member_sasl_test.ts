@@ -7,12 +7,12 @@ import { createConnection } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, describe, it } from "node:test";
-import { connect } from "../../lib/wiring/connect.ts";
+import { connect } from "../../lib/host/wiring/connect.ts";
 import { startEnsemble } from "../../lib/testbed/embed.ts";
-import { MemberSasl } from "../../lib/peer/links/member_sasl.ts";
-import { ByteQueue } from "../../lib/wire/frames.ts";
-import { writeQuorumAuthPacket } from "../../lib/records/quorum.ts";
-import { AUTH_MAGIC, AuthStatus } from "../../lib/wire/learner.ts";
+import { MemberSasl } from "../../lib/server/peer/links/member_sasl.ts";
+import { ByteQueue } from "../../lib/codec/wire/frames.ts";
+import { writeQuorumAuthPacket } from "../../lib/codec/records/quorum.ts";
+import { AUTH_MAGIC, AuthStatus } from "../../lib/codec/wire/learner.ts";
 import { bytesOf } from "../support/clients/hostile.ts";
 import { until } from "../support/until.ts";
 

@@ -6,14 +6,14 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { describe, it } from "node:test";
 import { Fault } from "../../lib/base/errors.ts";
-import { loadConfig, parseMembership } from "../../lib/config/config.ts";
-import { TOLERANT } from "../../lib/config/dynamic_config.ts";
-import { Memberships } from "../../lib/peer/memberships.ts";
-import { electionPlace, electorateOf, leaderRoleOptions } from "../../lib/peer/settings.ts";
+import { loadConfig, parseMembership } from "../../lib/server/config/config.ts";
+import { TOLERANT } from "../../lib/server/config/dynamic_config.ts";
+import { Memberships } from "../../lib/server/peer/memberships.ts";
+import { electionPlace, electorateOf, leaderRoleOptions } from "../../lib/server/peer/settings.ts";
 import { MemoryDisk } from "../support/fakes/memory_disk.ts";
 import { HostDisk } from "../../lib/host/disk/disk.ts";
 import { callsOffTheLoop } from "../../lib/host/disk/file_thread.ts";
-import { askLater, askNow } from "../../lib/store/asking.ts";
+import { askLater, askNow } from "../../lib/server/store/asking.ts";
 
 const FILE = "/conf/zoo.cfg";
 const STATIC = "dataDir=/d\ninitLimit=5\nsyncLimit=2\nreconfigEnabled=true\n" +

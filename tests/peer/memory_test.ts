@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { MIB } from "../../lib/base/memory.ts";
 import { part } from "../../lib/client/parts.ts";
-import { ErrorCode } from "../../lib/txn/opcodes.ts";
+import { ErrorCode } from "../../lib/codec/txn/opcodes.ts";
 import { simulated, TIMEOUT_MS } from "../client/sim_clients.ts";
 
 const followersOf = (cluster) => cluster.nodes.filter((node) => node !== cluster.leader());

@@ -3,8 +3,8 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { describe, it } from "node:test";
-import { OWN_METRICS } from "../../lib/admin/metric_names.ts";
-import { prometheusText } from "../../lib/admin/prometheus.ts";
+import { OWN_METRICS } from "../../lib/server/admin/metric_names.ts";
+import { prometheusText } from "../../lib/server/admin/prometheus.ts";
 import { Cluster } from "../../lib/sim/cluster.ts";
 import { GOOD_DISK } from "../../lib/sim/disk.ts";
 import { SimClient } from "../../lib/sim/workload.ts";

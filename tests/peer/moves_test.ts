@@ -3,12 +3,12 @@
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { Output } from "../../lib/codec/output.ts";
+import { Output } from "../../lib/codec/bytes/output.ts";
 import { CLIENT_PORT } from "../../lib/sim/cluster.ts";
 import { GOOD_DISK } from "../../lib/sim/disk.ts";
 import { SimNetwork } from "../../lib/sim/network.ts";
-import { OpCode } from "../../lib/txn/opcodes.ts";
-import { writeConnectRequest } from "../../lib/wire/client.ts";
+import { OpCode } from "../../lib/codec/txn/opcodes.ts";
+import { writeConnectRequest } from "../../lib/codec/wire/client.ts";
 import { createBody, frameOf } from "../support/safety/hazards.ts";
 import { HeldClients } from "./held_clients.ts";
 

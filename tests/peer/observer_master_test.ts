@@ -3,15 +3,15 @@
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { Output } from "../../lib/codec/output.ts";
-import { memberGauges } from "../../lib/peer/operators/member_view.ts";
-import { writeQuorumPacket } from "../../lib/records/quorum.ts";
-import { LOCAL } from "../../lib/server/request.ts";
+import { Output } from "../../lib/codec/bytes/output.ts";
+import { memberGauges } from "../../lib/server/peer/operators/member_view.ts";
+import { writeQuorumPacket } from "../../lib/codec/records/quorum.ts";
+import { LOCAL } from "../../lib/server/requests/request.ts";
 import { Cluster } from "../../lib/sim/cluster.ts";
 import { SimNetwork } from "../../lib/sim/network.ts";
 import { Process, World } from "../../lib/sim/world.ts";
-import { OpCode } from "../../lib/txn/opcodes.ts";
-import { helloPacket } from "../../lib/wire/packets.ts";
+import { OpCode } from "../../lib/codec/txn/opcodes.ts";
+import { helloPacket } from "../../lib/codec/wire/packets.ts";
 
 const PORT = 2889;
 

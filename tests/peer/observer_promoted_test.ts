@@ -5,7 +5,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { Cluster, type Node } from "../../lib/sim/cluster.ts";
 import { World } from "../../lib/sim/world.ts";
-import { OpCode } from "../../lib/txn/opcodes.ts";
+import { OpCode } from "../../lib/codec/txn/opcodes.ts";
 import { inSimulator } from "../support/reconfig/stages.ts";
 import { promoteLaggingObserver } from "../support/reconfig/stories.ts";
 

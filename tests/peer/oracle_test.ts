@@ -6,7 +6,7 @@ import { describe, it } from "node:test";
 import { Cluster, type Node } from "../../lib/sim/cluster.ts";
 import { SimFile } from "../../lib/sim/file.ts";
 import { World } from "../../lib/sim/world.ts";
-import { OpCode } from "../../lib/txn/opcodes.ts";
+import { OpCode } from "../../lib/codec/txn/opcodes.ts";
 
 const ORACLE = "/data/oracle";
 

@@ -4,9 +4,9 @@ import assert from "node:assert/strict";
 import { connect } from "node:net";
 import { it } from "node:test";
 import { HostNetwork } from "../../lib/host/net/network.ts";
-import { PacketLink } from "../../lib/peer/links/packet_link.ts";
-import { OpCode, PacketType } from "../../lib/txn/opcodes.ts";
-import { PacketReader } from "../../lib/wire/learner.ts";
+import { PacketLink } from "../../lib/server/peer/links/packet_link.ts";
+import { OpCode, PacketType } from "../../lib/codec/txn/opcodes.ts";
+import { PacketReader } from "../../lib/codec/wire/learner.ts";
 
 const IGNORE = { packet() {}, heard() {}, drained() {}, closed() {} };
 

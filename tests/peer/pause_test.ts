@@ -2,8 +2,8 @@
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { Pause } from "../../lib/peer/roles/pause.ts";
-import { LOCAL, type Request } from "../../lib/server/request.ts";
+import { Pause } from "../../lib/server/peer/roles/pause.ts";
+import { LOCAL, type Request } from "../../lib/server/requests/request.ts";
 
 const requestOf = (cxid: number): Request => ({
   sessionId: 1n,

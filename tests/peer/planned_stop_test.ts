@@ -3,7 +3,7 @@
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { STOP_WITHIN } from "../../lib/peer/planned_stop.ts";
+import { STOP_WITHIN } from "../../lib/server/peer/planned_stop.ts";
 import { held, HeldClients } from "./held_clients.ts";
 
 const IN_DOUBT = "stopping with writes in doubt: they may still be executed";

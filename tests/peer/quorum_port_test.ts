@@ -5,7 +5,7 @@ import { createServer } from "node:net";
 import { describe, it } from "node:test";
 import { HostClock } from "../../lib/host/clock.ts";
 import { HostNetwork } from "../../lib/host/net/network.ts";
-import { QuorumPort } from "../../lib/peer/quorum_port.ts";
+import { QuorumPort } from "../../lib/server/peer/quorum_port.ts";
 import { freePorts } from "../support/servers/java.ts";
 import { until } from "../support/until.ts";
 

@@ -2,9 +2,9 @@
 
 import assert from "node:assert/strict";
 import { it } from "node:test";
-import { AdminPages } from "../../lib/admin/pages.ts";
-import { readinessOf } from "../../lib/admin/readiness.ts";
-import { adminPagesOptions } from "../../lib/peer/settings.ts";
+import { AdminPages } from "../../lib/server/admin/pages.ts";
+import { readinessOf } from "../../lib/server/admin/readiness.ts";
+import { adminPagesOptions } from "../../lib/server/peer/settings.ts";
 import { Cluster } from "../../lib/sim/cluster.ts";
 import { GOOD_DISK } from "../../lib/sim/disk.ts";
 import { World } from "../../lib/sim/world.ts";

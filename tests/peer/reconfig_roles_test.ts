@@ -5,7 +5,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { Sid } from "../../lib/base/ids.ts";
-import type { Config } from "../../lib/config/config.ts";
+import type { Config } from "../../lib/server/config/config.ts";
 import { Cluster, type Node } from "../../lib/sim/cluster.ts";
 import { World } from "../../lib/sim/world.ts";
 

@@ -5,13 +5,13 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { Sid, Zxid } from "../../lib/base/ids.ts";
 import { Fault } from "../../lib/base/errors.ts";
-import type { ReconfigAsked } from "../../lib/server/request.ts";
+import type { ReconfigAsked } from "../../lib/server/requests/request.ts";
 import { Cluster, memberLine } from "../../lib/sim/cluster.ts";
 import { SimDisk } from "../../lib/sim/disk.ts";
 import { SimNetwork } from "../../lib/sim/network.ts";
 import { SimClient } from "../../lib/sim/workload.ts";
 import { Process, World } from "../../lib/sim/world.ts";
-import { ErrorCode } from "../../lib/txn/opcodes.ts";
+import { ErrorCode } from "../../lib/codec/txn/opcodes.ts";
 
 const SETTINGS = { reconfigEnabled: "true", standaloneEnabled: "false", skipACL: "yes" };
 const NOTHING = { joiningServers: null, leavingServers: null, newMembers: null, curConfigId: -1n };

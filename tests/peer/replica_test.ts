@@ -2,10 +2,10 @@
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { Replica } from "../../lib/peer/replica.ts";
-import { CommittedLog } from "../../lib/zab/serving/catch_up.ts";
-import { SnapshotWriter } from "../../lib/store/snapshot/writer.ts";
-import { DIGEST_VERSION, makeTxn, type Txn } from "../../lib/txn/txn.ts";
+import { Replica } from "../../lib/server/peer/replica.ts";
+import { CommittedLog } from "../../lib/server/zab/serving/catch_up.ts";
+import { SnapshotWriter } from "../../lib/server/store/snapshot/writer.ts";
+import { DIGEST_VERSION, makeTxn, type Txn } from "../../lib/codec/txn/txn.ts";
 import { treeOptions, Workload } from "../support/data/store_kit.ts";
 import { diskWith, open, treeAfter } from "../support/data/store_open.ts";
 

@@ -1,31 +1,31 @@
 // One member without elections, in virtual time: a role with its store, tree and links. The member
 // at the other end of the link sends exactly what the test wants.
 
-import { DEFAULT_AUTH } from "../../lib/auth/mod.ts";
+import { DEFAULT_AUTH } from "../../lib/server/auth/mod.ts";
 import { Fault } from "../../lib/base/errors.ts";
 import type { Epoch, Sid, Zxid } from "../../lib/base/ids.ts";
-import { Output } from "../../lib/codec/output.ts";
-import { LearnerRole, type LearnerRoleOptions } from "../../lib/peer/roles/learner.ts";
-import { Replica } from "../../lib/peer/replica.ts";
-import { CommittedLog } from "../../lib/zab/serving/catch_up.ts";
-import type { MemberContext, Role, RoleContext } from "../../lib/peer/roles/role.ts";
+import { Output } from "../../lib/codec/bytes/output.ts";
+import { LearnerRole, type LearnerRoleOptions } from "../../lib/server/peer/roles/learner.ts";
+import { Replica } from "../../lib/server/peer/replica.ts";
+import { CommittedLog } from "../../lib/server/zab/serving/catch_up.ts";
+import type { MemberContext, Role, RoleContext } from "../../lib/server/peer/roles/role.ts";
 import type { Clock, Link, Network } from "../../lib/ports.ts";
-import { type QuorumPacket, writeQuorumPacket } from "../../lib/records/quorum.ts";
+import { type QuorumPacket, writeQuorumPacket } from "../../lib/codec/records/quorum.ts";
 import { defaultServerOptions } from "../support/fakes/options.ts";
-import { SessionIds } from "../../lib/server/passwords.ts";
-import type { Prepare } from "../../lib/server/prepare.ts";
-import type { Backend } from "../../lib/server/request.ts";
-import { Server } from "../../lib/server/server.ts";
-import type { SessionTracker } from "../../lib/server/sessions.ts";
-import { Turns } from "../../lib/server/turns.ts";
-import { NO_METERS } from "../../lib/server/stats.ts";
+import { SessionIds } from "../../lib/server/requests/passwords.ts";
+import type { Prepare } from "../../lib/server/requests/prepare.ts";
+import type { Backend } from "../../lib/server/requests/request.ts";
+import { Server } from "../../lib/server/requests/server.ts";
+import type { SessionTracker } from "../../lib/server/requests/sessions.ts";
+import { Turns } from "../../lib/server/requests/turns.ts";
+import { NO_METERS } from "../../lib/server/requests/stats.ts";
 import { SimDisk, SimStorage } from "../../lib/sim/disk.ts";
 import { SimInternet, SimNetwork } from "../../lib/sim/network.ts";
 import { Process, SimClock, World } from "../../lib/sim/world.ts";
-import { type Epochs, Store } from "../../lib/store/store.ts";
-import type { Tree } from "../../lib/tree/tree.ts";
-import { PacketReader } from "../../lib/wire/learner.ts";
-import type { EpochFile } from "../../lib/zab/leader/events.ts";
+import { type Epochs, Store } from "../../lib/server/store/store.ts";
+import type { Tree } from "../../lib/server/tree/tree.ts";
+import { PacketReader } from "../../lib/codec/wire/learner.ts";
+import type { EpochFile } from "../../lib/server/zab/leader/events.ts";
 import { storeOptions, treeOptions } from "../support/data/store_kit.ts";
 import { shown } from "../support/fakes/zab.ts";
 

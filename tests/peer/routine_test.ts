@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { Routine } from "../../lib/peer/self_test/routine.ts";
+import { Routine } from "../../lib/server/peer/self_test/routine.ts";
 import { flaw } from "../support/fakes/outlooks.ts";
 import { FakeTime } from "../support/fakes/time.ts";
 

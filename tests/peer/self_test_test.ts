@@ -4,9 +4,9 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { Fault } from "../../lib/base/errors.ts";
-import { Routine } from "../../lib/peer/self_test/routine.ts";
-import { SelfTest } from "../../lib/peer/self_test/self_test.ts";
-import { whyStay } from "../../lib/peer/self_test/stepping_down.ts";
+import { Routine } from "../../lib/server/peer/self_test/routine.ts";
+import { SelfTest } from "../../lib/server/peer/self_test/self_test.ts";
+import { whyStay } from "../../lib/server/peer/self_test/stepping_down.ts";
 import { flaw, majorityOf, outlook } from "../support/fakes/outlooks.ts";
 import { FakeTime } from "../support/fakes/time.ts";
 

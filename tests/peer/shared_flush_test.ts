@@ -3,11 +3,11 @@
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { LOCAL } from "../../lib/server/request.ts";
+import { LOCAL } from "../../lib/server/requests/request.ts";
 import { Cluster } from "../../lib/sim/cluster.ts";
 import { GOOD_DISK } from "../../lib/sim/disk.ts";
 import { World } from "../../lib/sim/world.ts";
-import { OpCode } from "../../lib/txn/opcodes.ts";
+import { OpCode } from "../../lib/codec/txn/opcodes.ts";
 
 const FLUSH_MS = 12;
 

@@ -6,7 +6,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { ELECTION_PORT, QUORUM_PORT } from "../../lib/sim/cluster.ts";
 import { GOOD_DISK } from "../../lib/sim/disk.ts";
-import { ServerState } from "../../lib/zab/election/election.ts";
+import { ServerState } from "../../lib/server/zab/election/election.ts";
 import { HeldClients } from "./held_clients.ts";
 
 const SETTINGS = { tickTime: "2000" };

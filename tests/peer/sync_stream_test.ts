@@ -2,11 +2,11 @@
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { PacketLink } from "../../lib/peer/links/packet_link.ts";
-import { SyncStream } from "../../lib/peer/links/sync_stream.ts";
-import { PacketType } from "../../lib/txn/opcodes.ts";
-import { PacketReader } from "../../lib/wire/learner.ts";
-import { markTxn } from "../../lib/wire/packets.ts";
+import { PacketLink } from "../../lib/server/peer/links/packet_link.ts";
+import { SyncStream } from "../../lib/server/peer/links/sync_stream.ts";
+import { PacketType } from "../../lib/codec/txn/opcodes.ts";
+import { PacketReader } from "../../lib/codec/wire/learner.ts";
+import { markTxn } from "../../lib/codec/wire/packets.ts";
 
 describe("the sync of a learner with a lost write", () => {
   // A Java member that gets only the TRUNC hides the write from the next leader.

@@ -7,7 +7,7 @@ import process from "node:process";
 import { describe, it } from "node:test";
 import { Cluster, type Node } from "../../lib/sim/cluster.ts";
 import { World } from "../../lib/sim/world.ts";
-import type { Tree } from "../../lib/tree/tree.ts";
+import type { Tree } from "../../lib/server/tree/tree.ts";
 import { collect } from "../support/collect.ts";
 
 const treeOf = ({ peer }: Node): WeakRef<Tree> => {

@@ -2,11 +2,15 @@
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { outlookLine } from "../../lib/admin/outlook.ts";
+import { outlookLine } from "../../lib/server/admin/outlook.ts";
 import { Fault } from "../../lib/base/errors.ts";
-import { Output } from "../../lib/codec/output.ts";
-import { VoterTests } from "../../lib/peer/self_test/voter.ts";
-import { CONSULTING_SID, NAMELESS_SID, writeInitialMessage } from "../../lib/wire/election.ts";
+import { Output } from "../../lib/codec/bytes/output.ts";
+import { VoterTests } from "../../lib/server/peer/self_test/voter.ts";
+import {
+  CONSULTING_SID,
+  NAMELESS_SID,
+  writeInitialMessage,
+} from "../../lib/codec/wire/election.ts";
 import { DROPPED, fakeNetwork, REFUSED } from "../support/fakes/network.ts";
 import { outlook } from "../support/fakes/outlooks.ts";
 import { FakeTime } from "../support/fakes/time.ts";

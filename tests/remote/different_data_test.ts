@@ -2,10 +2,10 @@
 
 import assert from "node:assert/strict";
 import { it } from "node:test";
-import { healthOf } from "../../lib/admin/health.ts";
+import { healthOf } from "../../lib/server/admin/health.ts";
 import { Fault } from "../../lib/base/errors.ts";
-import { Monitor } from "../../lib/remote/monitor.ts";
-import { findTarget } from "../../lib/remote/target.ts";
+import { Monitor } from "../../lib/tools/remote/monitor.ts";
+import { findTarget } from "../../lib/tools/remote/target.ts";
 import { SimClock } from "../../lib/sim/world.ts";
 import { SimClients } from "../client/sim_clients.ts";
 

@@ -5,8 +5,8 @@ import { it } from "node:test";
 import { Fault } from "../../lib/base/errors.ts";
 import { HostClock } from "../../lib/host/clock.ts";
 import { HostRandom } from "../../lib/host/random.ts";
-import { Monitor } from "../../lib/remote/monitor.ts";
-import { findTarget } from "../../lib/remote/target.ts";
+import { Monitor } from "../../lib/tools/remote/monitor.ts";
+import { findTarget } from "../../lib/tools/remote/target.ts";
 
 const network = {
   dial(_to, _within, done) {

@@ -2,9 +2,9 @@
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { outlookLine } from "../../lib/admin/outlook.ts";
-import { outlookRequest } from "../../lib/admin/outlook_request.ts";
-import { withOutlooks } from "../../lib/remote/outlooks.ts";
+import { outlookLine } from "../../lib/server/admin/outlook.ts";
+import { outlookRequest } from "../../lib/server/admin/outlook_request.ts";
+import { withOutlooks } from "../../lib/tools/remote/outlooks.ts";
 import { outlook, seenMember } from "../support/fakes/outlooks.ts";
 import { FakeTime } from "../support/fakes/time.ts";
 

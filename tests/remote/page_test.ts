@@ -2,9 +2,9 @@
 
 import assert from "node:assert/strict";
 import { it } from "node:test";
-import { parseMembership } from "../../lib/config/config.ts";
-import { digestsOf, gaugesOf, readFacts, sessionsOf } from "../../lib/remote/facts.ts";
-import { identityInConf, sidsBehind } from "../../lib/remote/identity.ts";
+import { parseMembership } from "../../lib/server/config/config.ts";
+import { digestsOf, gaugesOf, readFacts, sessionsOf } from "../../lib/tools/remote/facts.ts";
+import { identityInConf, sidsBehind } from "../../lib/tools/remote/identity.ts";
 
 it("digests of a page keep all 64 bits", () => {
   const page =

@@ -2,11 +2,11 @@
 
 import assert from "node:assert/strict";
 import { it } from "node:test";
-import { statusOf } from "../../lib/admin/status.ts";
+import { statusOf } from "../../lib/server/admin/status.ts";
 import { HostClock } from "../../lib/host/clock.ts";
 import { HostRandom } from "../../lib/host/random.ts";
-import { Monitor } from "../../lib/remote/monitor.ts";
-import { findTarget } from "../../lib/remote/target.ts";
+import { Monitor } from "../../lib/tools/remote/monitor.ts";
+import { findTarget } from "../../lib/tools/remote/target.ts";
 
 const SRVR = "Zookeeper version: 3.10.0-x\nLatency min/avg/max: 0/0/0\nConnections: 1\n" +
   "Outstanding: 0\nZxid: 0x100000001\nNode count: 5\n";

@@ -2,8 +2,8 @@
 
 import assert from "node:assert/strict";
 import { it } from "node:test";
-import { pause } from "../../lib/remote/remote.ts";
-import { SessionRates } from "../../lib/remote/session_rates.ts";
+import { pause } from "../../lib/tools/remote/remote.ts";
+import { SessionRates } from "../../lib/tools/remote/session_rates.ts";
 import { FakeTime } from "../support/fakes/time.ts";
 
 it("the rate of a session does not count a burst since a look of long ago", async () => {

@@ -3,7 +3,7 @@
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { askToStepDown, nextLeader } from "../../lib/remote/step_down.ts";
+import { askToStepDown, nextLeader } from "../../lib/tools/remote/step_down.ts";
 import { adminAnswer, httpAnswer, srvrAnswer } from "../support/fakes/answers.ts";
 import { fakeNetwork, REFUSED } from "../support/fakes/network.ts";
 import { FakeTime } from "../support/fakes/time.ts";

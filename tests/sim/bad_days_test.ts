@@ -3,7 +3,7 @@
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { Leases } from "../../lib/server/leases.ts";
+import { Leases } from "../../lib/server/requests/leases.ts";
 import { BAD_DAYS } from "../../lib/sim/bad_days.ts";
 import { tryRun } from "../../lib/sim/shrink.ts";
 import { NO_STRAINS } from "../../lib/sim/strains.ts";

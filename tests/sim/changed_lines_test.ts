@@ -3,8 +3,8 @@
 
 import assert from "node:assert/strict";
 import { it } from "node:test";
-import { loadConfig } from "../../lib/config/config.ts";
-import { findTarget } from "../../lib/remote/target.ts";
+import { loadConfig } from "../../lib/server/config/config.ts";
+import { findTarget } from "../../lib/tools/remote/target.ts";
 import { CLIENT_PORT, ELECTION_PORT, QUORUM_PORT } from "../../lib/sim/cluster.ts";
 import { Trial } from "./verdict_run.ts";
 

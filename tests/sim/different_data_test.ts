@@ -4,15 +4,15 @@
 import assert from "node:assert/strict";
 import process from "node:process";
 import { it } from "node:test";
-import { mayStop } from "../../lib/admin/health.ts";
-import { statusOf } from "../../lib/admin/status.ts";
-import { DATA_LOST, DATA_MAY_BE_LOST } from "../../lib/peer/loss_watch.ts";
-import { Monitor, TESTS_MS } from "../../lib/remote/monitor.ts";
+import { mayStop } from "../../lib/server/admin/health.ts";
+import { statusOf } from "../../lib/server/admin/status.ts";
+import { DATA_LOST, DATA_MAY_BE_LOST } from "../../lib/server/peer/loss_watch.ts";
+import { Monitor, TESTS_MS } from "../../lib/tools/remote/monitor.ts";
 import { SimDisk } from "../../lib/sim/disk.ts";
 import { Process } from "../../lib/sim/world.ts";
-import { SnapshotWriter } from "../../lib/store/snapshot/writer.ts";
-import { OpCode } from "../../lib/txn/opcodes.ts";
-import { makeTxn } from "../../lib/txn/txn.ts";
+import { SnapshotWriter } from "../../lib/server/store/snapshot/writer.ts";
+import { OpCode } from "../../lib/codec/txn/opcodes.ts";
+import { makeTxn } from "../../lib/codec/txn/txn.ts";
 import { Trial } from "./verdict_run.ts";
 
 const SEEDS = Number(process.env.SEEDS ?? 12);

@@ -3,10 +3,10 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { SESSION_DEFAULTS } from "../../lib/client/session.ts";
-import { Output } from "../../lib/codec/output.ts";
+import { Output } from "../../lib/codec/bytes/output.ts";
 import { HABITS, sessionWith } from "../../lib/sim/habits.ts";
-import { OpCode } from "../../lib/txn/opcodes.ts";
-import { writeConnectResponse } from "../../lib/wire/client.ts";
+import { OpCode } from "../../lib/codec/txn/opcodes.ts";
+import { writeConnectResponse } from "../../lib/codec/wire/client.ts";
 
 const [TIMEOUT_MS, REQUEST_AT, END] = [6000, 500, 6000];
 const at = (mono) => ({ mono, wall: 0 });

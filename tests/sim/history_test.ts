@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { SessionId } from "../../lib/base/ids.ts";
-import type { Stat } from "../../lib/records/data.ts";
+import type { Stat } from "../../lib/codec/records/data.ts";
 import { judge } from "../../lib/sim/history.ts";
 import {
   type EndNode,

@@ -2,8 +2,8 @@
 // members are allowed to elect a leader.
 
 import assert from "node:assert/strict";
-import { statusOf } from "../../lib/admin/status.ts";
-import { Monitor, TESTS_MS } from "../../lib/remote/monitor.ts";
+import { statusOf } from "../../lib/server/admin/status.ts";
+import { Monitor, TESTS_MS } from "../../lib/tools/remote/monitor.ts";
 import { Trial } from "./verdict_run.ts";
 
 export class LossTrial extends Trial {

@@ -3,10 +3,10 @@
 
 import assert from "node:assert/strict";
 import { it } from "node:test";
-import { lostLine, lostMarksIn } from "../../lib/admin/lost_history.ts";
+import { lostLine, lostMarksIn } from "../../lib/server/admin/lost_history.ts";
 import { statusLines } from "../../lib/cli/status/lines.ts";
 import { GOOD_DISK, SimDisk } from "../../lib/sim/disk.ts";
-import { LostHistories } from "../../lib/store/lost_histories.ts";
+import { LostHistories } from "../../lib/server/store/lost_histories.ts";
 import { LossTrial } from "./loss_run.ts";
 
 const FOLDER = "/data/version-2/lost-history-1";

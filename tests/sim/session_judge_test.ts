@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { SessionJudge } from "../../lib/sim/session_judge.ts";
-import { OpCode } from "../../lib/txn/opcodes.ts";
+import { OpCode } from "../../lib/codec/txn/opcodes.ts";
 
 const SESSION = 7n;
 const txn = (type, cxid, zxid, body = {}, clientId = SESSION) => (

@@ -236,7 +236,7 @@ export const ROWS: readonly Row[] = [
       "changes pzxid",
     scripts: ["missed_watch"],
     tests: [
-      "server/watch_requests: a delete replayed after the node's end still moves pzxid, so the event is " +
+      "requests/watch_requests: a delete replayed after the node's end still moves pzxid, so the event is " +
       "not missed",
     ],
     caughtBy: "no watch is missed, none fires twice",
@@ -376,7 +376,7 @@ export const ROWS: readonly Row[] = [
     verdict: "immune",
     because: "closing a connection removes its requests and its share of the limits",
     scripts: ["gone_client"],
-    tests: ["server/throttle: are read again when earlier ones are answered"],
+    tests: ["requests/throttle: are read again when earlier ones are answered"],
     caughtBy: "replies in the order of requests; other clients are served",
   },
 ];

@@ -3,8 +3,8 @@
 
 import assert from "node:assert/strict";
 import { it } from "node:test";
-import { statusOf } from "../../lib/admin/status.ts";
-import { Monitor, TESTS_MS } from "../../lib/remote/monitor.ts";
+import { statusOf } from "../../lib/server/admin/status.ts";
+import { Monitor, TESTS_MS } from "../../lib/tools/remote/monitor.ts";
 import { Seeded } from "../support/generate.ts";
 import { Trial } from "./verdict_run.ts";
 

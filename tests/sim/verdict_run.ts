@@ -2,9 +2,9 @@
 // open files and links alone, asks the code of `status --may-stop`, stops the member after a yes, and
 // requires a write. An ensemble without such faults must get a yes.
 
-import { healthOf, mayStop } from "../../lib/admin/health.ts";
-import { Monitor, TESTS_MS } from "../../lib/remote/monitor.ts";
-import { findTarget } from "../../lib/remote/target.ts";
+import { healthOf, mayStop } from "../../lib/server/admin/health.ts";
+import { Monitor, TESTS_MS } from "../../lib/tools/remote/monitor.ts";
+import { findTarget } from "../../lib/tools/remote/target.ts";
 import { CLIENT_PORT, ELECTION_PORT, QUORUM_PORT } from "../../lib/sim/cluster.ts";
 import { GOOD_DISK } from "../../lib/sim/disk.ts";
 import { SimNetwork } from "../../lib/sim/network.ts";

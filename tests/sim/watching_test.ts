@@ -3,7 +3,7 @@
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import type { Stat } from "../../lib/records/data.ts";
+import type { Stat } from "../../lib/codec/records/data.ts";
 import { Change, Watching } from "../../lib/sim/watching.ts";
 import { statWith } from "../support/data/stats.ts";
 

@@ -10,8 +10,8 @@ import { ZkClient, ZkError } from "../../lib/client/client.ts";
 import { HostClock } from "../../lib/host/clock.ts";
 import { HostDisk } from "../../lib/host/disk/disk.ts";
 import { HostNetwork } from "../../lib/host/net/network.ts";
-import { readSnapshot } from "../../lib/store/snapshot/reader.ts";
-import { TreeLoader } from "../../lib/tree/loader.ts";
+import { readSnapshot } from "../../lib/server/store/snapshot/reader.ts";
+import { TreeLoader } from "../../lib/server/tree/loader.ts";
 import { http, type HttpAnswer } from "../support/clients/http.ts";
 import { runHere } from "../support/fakes/io.ts";
 import {

@@ -6,7 +6,7 @@ import { randomBytes } from "node:crypto";
 import { it } from "node:test";
 import { setImmediate } from "node:timers/promises";
 import { procText } from "../../lib/host/system/proc.ts";
-import { ErrorCode } from "../../lib/txn/opcodes.ts";
+import { ErrorCode } from "../../lib/codec/txn/opcodes.ts";
 import { ask, dataOf, PlainClient } from "../support/clients/plain_client.ts";
 import { withServers } from "../support/servers/herds.ts";
 import { memoryGroup, memoryGroupProblem } from "../support/servers/memory_group.ts";

@@ -9,7 +9,7 @@ import { join } from "node:path";
 import { after, before, it } from "node:test";
 import { connect as connectTls } from "node:tls";
 import { promisify } from "node:util";
-import { connect } from "../../lib/wiring/connect.ts";
+import { connect } from "../../lib/host/wiring/connect.ts";
 import { issue } from "../support/pki/certificates.ts";
 import { installTlsC } from "../support/clients/c_library.ts";
 import { install, scripts } from "../support/clients/install.ts";

@@ -7,7 +7,7 @@ import { join } from "node:path";
 import process from "node:process";
 import { before, describe, it } from "node:test";
 import { fileURLToPath } from "node:url";
-import { CLIENT } from "../../lib/conform/client/cases.ts";
+import { CLIENT } from "../../lib/tools/conform/client/cases.ts";
 import { runConform } from "../support/conform.ts";
 import { fakeIo } from "../support/fakes/io.ts";
 import { install, type Installed, scripts } from "../support/clients/install.ts";

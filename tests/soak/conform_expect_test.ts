@@ -5,7 +5,7 @@ import assert from "node:assert/strict";
 import { join } from "node:path";
 import process from "node:process";
 import { it } from "node:test";
-import { ownPath } from "../../lib/launch/paths.ts";
+import { ownPath } from "../../lib/host/paths.ts";
 import { FORGETS_ZXID, installed as kazoo } from "../support/clients/kazoo.ts";
 import { runConform } from "../support/conform.ts";
 import { fakeIo } from "../support/fakes/io.ts";
@@ -25,7 +25,7 @@ it("a server with planted differences stays green until it gets a new bug", asyn
 
 it("kazoo stays green until it gets a new bug", { skip: kazoo.why ?? false }, async () => {
   const python = join(kazoo.dir, "env", "bin", "python");
-  const program = ownPath("lib/conform/client/programs/kazoo_program.py");
+  const program = ownPath("lib/tools/conform/client/programs/kazoo_program.py");
   const run = (options, hasNewBug) => {
     const command = [python, ...hasNewBug ? ["-c", FORGETFUL] : [], program];
     const args = ["client", "--strict", "--wait", "5", ...options, "--", ...command];

@@ -2,9 +2,9 @@
 
 import assert from "node:assert/strict";
 import { it } from "node:test";
-import { PLAINEST } from "../../lib/conform/blame.ts";
-import { runCases } from "../../lib/conform/run.ts";
-import { hostRemote } from "../../lib/wiring/connect.ts";
+import { PLAINEST } from "../../lib/tools/conform/blame.ts";
+import { runCases } from "../../lib/tools/conform/run.ts";
+import { hostRemote } from "../../lib/host/wiring/connect.ts";
 import { testLacking, WAYS } from "../conform/without.ts";
 import { JAVA, withJava } from "../support/applications/programs.ts";
 import { javaUnavailable } from "../support/servers/java.ts";

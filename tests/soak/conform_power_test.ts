@@ -8,7 +8,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import process from "node:process";
 import { after, before, describe, it } from "node:test";
-import { connect } from "../../lib/wiring/client.ts";
+import { connect } from "../../lib/host/wiring/client.ts";
 import { startOnJava, STORIES } from "../support/clients/conform/on_java.ts";
 import * as releases from "../support/clients/conform/releases.ts";
 import { runConform } from "../support/conform.ts";

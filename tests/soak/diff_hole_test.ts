@@ -4,7 +4,7 @@
 import assert from "node:assert/strict";
 import { cpSync, rmSync } from "node:fs";
 import { it } from "node:test";
-import { ErrorCode } from "../../lib/txn/opcodes.ts";
+import { ErrorCode } from "../../lib/codec/txn/opcodes.ts";
 import { javaUnavailable } from "../support/servers/java.ts";
 import { MixedEnsemble, OURS } from "../support/servers/mixed_ensemble.ts";
 import { eventually, unbroken } from "../support/until.ts";

@@ -7,7 +7,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
 import { setTimeout as wait } from "node:timers/promises";
-import { ErrorCode } from "../../lib/txn/opcodes.ts";
+import { ErrorCode } from "../../lib/codec/txn/opcodes.ts";
 import { connect } from "../../mod.ts";
 import { lacking } from "../support/programs.ts";
 import {

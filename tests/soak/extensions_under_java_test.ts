@@ -4,7 +4,7 @@
 import assert from "node:assert/strict";
 import { it } from "node:test";
 import { setTimeout as wait } from "node:timers/promises";
-import { OpCode } from "../../lib/txn/opcodes.ts";
+import { OpCode } from "../../lib/codec/txn/opcodes.ts";
 import { RawClient } from "../support/clients/raw_client.ts";
 import { createBody, frameOf } from "../support/safety/hazards.ts";
 import { javaUnavailable } from "../support/servers/java.ts";

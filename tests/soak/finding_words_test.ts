@@ -8,7 +8,7 @@ import { join } from "node:path";
 import { after, it } from "node:test";
 import { fileURLToPath, pathToFileURL } from "node:url";
 import { gunzipSync } from "node:zlib";
-import { decodeCapture } from "../../lib/capture/iterate.ts";
+import { decodeCapture } from "../../lib/tools/capture/iterate.ts";
 
 const ts = createRequire(import.meta.url)("typescript");
 const ROOT = fileURLToPath(new URL("../../", import.meta.url));

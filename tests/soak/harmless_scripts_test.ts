@@ -10,7 +10,7 @@ import { join } from "node:path";
 import process from "node:process";
 import { after, before, describe, it } from "node:test";
 import { procText } from "../../lib/host/system/proc.ts";
-import { ownPath } from "../../lib/launch/paths.ts";
+import { ownPath } from "../../lib/host/paths.ts";
 import { run, service } from "../support/servers/archive.ts";
 import { startChild } from "../support/servers/child.ts";
 import { fourLetter, freePorts } from "../support/servers/java.ts";

@@ -10,7 +10,7 @@ import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
 import { setTimeout as wait } from "node:timers/promises";
 import type { ZkClient } from "../../lib/client/client.ts";
-import { ErrorCode as E, OpCode } from "../../lib/txn/opcodes.ts";
+import { ErrorCode as E, OpCode } from "../../lib/codec/txn/opcodes.ts";
 import {
   createBody,
   frameOf,

@@ -15,7 +15,7 @@ import {
 import { tmpdir } from "node:os";
 import { dirname } from "node:path";
 import { after, before, describe, it } from "node:test";
-import { ErrorCode } from "../../lib/txn/opcodes.ts";
+import { ErrorCode } from "../../lib/codec/txn/opcodes.ts";
 import { connect } from "../../mod.ts";
 import { issue } from "../support/pki/certificates.ts";
 import { opensslStore, pemStore, pemTrust } from "../support/pki/key_stores.ts";

@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { it } from "node:test";
-import { startChild } from "../../lib/launch/child.ts";
+import { startChild } from "../../lib/host/launch/child.ts";
 import { javaUnavailable } from "../support/servers/java.ts";
 import { MixedEnsemble } from "../support/servers/mixed_ensemble.ts";
 import { zkpeerCommand } from "../support/servers/zkpeer.ts";

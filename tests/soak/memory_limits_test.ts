@@ -5,7 +5,7 @@ import assert from "node:assert/strict";
 import { rmSync, writeFileSync } from "node:fs";
 import { it } from "node:test";
 import { OPEN_ACL, part } from "../../mod.ts";
-import { ErrorCode } from "../../lib/txn/opcodes.ts";
+import { ErrorCode } from "../../lib/codec/txn/opcodes.ts";
 import { launchWith, peakMib, promisedMib } from "../support/memory/ensemble.ts";
 import { javaUnavailable } from "../support/servers/java.ts";
 import { MixedEnsemble, OURS } from "../support/servers/mixed_ensemble.ts";

@@ -8,7 +8,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import process from "node:process";
 import { after, before, describe, it } from "node:test";
-import { OWN_METRICS } from "../../lib/admin/metric_names.ts";
+import { OWN_METRICS } from "../../lib/server/admin/metric_names.ts";
 import { connect } from "../../mod.ts";
 import { install } from "../support/clients/install.ts";
 import { freePorts, javaUnavailable, prepare, startServer } from "../support/servers/java.ts";

@@ -6,7 +6,7 @@ import assert from "node:assert/strict";
 import { chmodSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { it } from "node:test";
-import { ownPath } from "../../lib/launch/paths.ts";
+import { ownPath } from "../../lib/host/paths.ts";
 import { unpackedArchive } from "../support/servers/archive.ts";
 import { runCommand } from "../support/servers/run_command.ts";
 import { mountProblem } from "../support/servers/small_disk.ts";

@@ -6,9 +6,13 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { it } from "node:test";
-import { ACK, RST, SYN } from "../../lib/capture/packets/ip.ts";
-import { TcpPackets, writePcapHeader, writePcapPacket } from "../../lib/capture/packets/write.ts";
-import { Output } from "../../lib/codec/output.ts";
+import { ACK, RST, SYN } from "../../lib/tools/capture/packets/ip.ts";
+import {
+  TcpPackets,
+  writePcapHeader,
+  writePcapPacket,
+} from "../../lib/tools/capture/packets/write.ts";
+import { Output } from "../../lib/codec/bytes/output.ts";
 import { ownRuntime, zkpeerCommand } from "../support/servers/zkpeer.ts";
 
 const COUNT = 1_000_000;

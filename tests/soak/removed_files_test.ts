@@ -7,7 +7,7 @@ import { it } from "node:test";
 import { ZkClient } from "../../lib/client/client.ts";
 import { HostClock } from "../../lib/host/clock.ts";
 import { HostNetwork } from "../../lib/host/net/network.ts";
-import { FILES_GONE } from "../../lib/store/file_keeper.ts";
+import { FILES_GONE } from "../../lib/server/store/file_keeper.ts";
 import { runHere } from "../support/fakes/io.ts";
 import { fourLetter, javaUnavailable, prepare, runJava } from "../support/servers/java.ts";
 import { ensemble } from "../support/servers/java_ensemble.ts";

@@ -8,9 +8,9 @@ import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { after, before, describe, it } from "node:test";
 import { pathToFileURL } from "node:url";
-import { digestIdOf } from "../../lib/auth/mod.ts";
+import { digestIdOf } from "../../lib/server/auth/mod.ts";
 import { VERSION } from "../../lib/base/version.ts";
-import { ownPath } from "../../lib/launch/paths.ts";
+import { ownPath } from "../../lib/host/paths.ts";
 import { connect, startServer } from "../../mod.ts";
 import { scripts } from "../support/clients/install.ts";
 import { installed, kazooCommand } from "../support/clients/kazoo.ts";
@@ -246,7 +246,7 @@ async function upgradeAndGoBack(old) {
 /** The commands, options, keys and exports of a checkout, each with the words that a page shows. */
 async function namesOf(checkout) {
   const load = (path) => import(pathToFileURL(join(checkout, path)).href);
-  const { KEYS } = await load("lib/config/keys_access.ts");
+  const { KEYS } = await load("lib/server/config/keys_access.ts");
   const plain = [...Object.keys(await load("mod.ts")), ...KEYS.map(({ name }) => name)];
   const names = new Map(plain.map((name) => [name, name]));
   for (const [command, [, loadCommand]] of (await load("lib/cli/main.ts")).COMMANDS) {
@@ -285,7 +285,10 @@ async function runPrograms(old) {
     const file = join(old, `example${at}.ts`);
     const ported = code.replaceAll("127.0.0.1:2181", server.connectString)
       .replace(/"zkpeer(\/mod.ts)?"/, JSON.stringify(ownPath("mod.ts")))
-      .replace(/"zkpeer\/(\w+)"/, (_, entry) => JSON.stringify(ownPath(`lib/wiring/${entry}.ts`)));
+      .replace(
+        /"zkpeer\/(\w+)"/,
+        (_, entry) => JSON.stringify(ownPath(`lib/host/wiring/${entry}.ts`)),
+      );
     fs.writeFileSync(file, ported);
     return file;
   });

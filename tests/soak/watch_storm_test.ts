@@ -6,8 +6,8 @@ import { Buffer } from "node:buffer";
 import { once } from "node:events";
 import { connect } from "node:net";
 import { it } from "node:test";
-import { OpCode } from "../../lib/txn/opcodes.ts";
-import { writeConnectRequest } from "../../lib/wire/client.ts";
+import { OpCode } from "../../lib/codec/txn/opcodes.ts";
+import { writeConnectRequest } from "../../lib/codec/wire/client.ts";
 import { frameOf } from "../support/planted_faults/faulty_client.ts";
 import { inPlace } from "../support/servers/zkpeer_process.ts";
 

@@ -2,8 +2,8 @@
 
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import type { StoreOptions } from "../../lib/store/store.ts";
-import type { Txn } from "../../lib/txn/txn.ts";
+import type { StoreOptions } from "../../lib/server/store/store.ts";
+import type { Txn } from "../../lib/codec/txn/txn.ts";
 import { describe as describeTree, SeededRandom, Workload } from "../support/data/store_kit.ts";
 import { feed, newDisk, open, treeAfter } from "../support/data/store_open.ts";
 

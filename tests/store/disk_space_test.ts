@@ -4,12 +4,12 @@
 import assert from "node:assert/strict";
 import { describe } from "node:test";
 import { isFault } from "../../lib/base/errors.ts";
-import { type Config, loadConfig } from "../../lib/config/config.ts";
-import { Autopurge } from "../../lib/store/retention.ts";
-import { SpaceWatch } from "../../lib/store/space_watch.ts";
-import type { Output } from "../../lib/codec/output.ts";
-import { ErrorCode, OpCode } from "../../lib/txn/opcodes.ts";
-import * as records from "../../lib/records/client.ts";
+import { type Config, loadConfig } from "../../lib/server/config/config.ts";
+import { Autopurge } from "../../lib/server/store/retention.ts";
+import { SpaceWatch } from "../../lib/server/store/space_watch.ts";
+import type { Output } from "../../lib/codec/bytes/output.ts";
+import { ErrorCode, OpCode } from "../../lib/codec/txn/opcodes.ts";
+import * as records from "../../lib/codec/records/client.ts";
 import { FakeServer } from "../support/fakes/server.ts";
 import { it } from "../support/fakes/story.ts";
 import { MemoryDisk } from "../support/fakes/memory_disk.ts";

@@ -4,8 +4,8 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { Fault } from "../../lib/base/errors.ts";
-import { initializeFiles } from "../../lib/store/data_dirs.ts";
-import { Emptiness } from "../../lib/store/emptiness.ts";
+import { initializeFiles } from "../../lib/server/store/data_dirs.ts";
+import { Emptiness } from "../../lib/server/store/emptiness.ts";
 
 const FOLDERS = { dataDir: "/data", dataLogDir: "/logs", waitsWhenEmpty: true };
 const PAIR = ["/logs/version-2/zkpeer.pair", "/data/version-2/zkpeer.pair"];

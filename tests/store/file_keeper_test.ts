@@ -4,8 +4,8 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { Fault } from "../../lib/base/errors.ts";
-import { FileKeeper } from "../../lib/store/file_keeper.ts";
-import { snapshotBytes } from "../../lib/store/space_watch.ts";
+import { FileKeeper } from "../../lib/server/store/file_keeper.ts";
+import { snapshotBytes } from "../../lib/server/store/space_watch.ts";
 import { BUG, DISK_FAULT } from "../backup/folders.ts";
 import { newDisk, treeAfter } from "../support/data/store_open.ts";
 import { bytes } from "../support/data/tree_txns.ts";

@@ -2,8 +2,8 @@
 
 import assert from "node:assert/strict";
 import { it } from "node:test";
-import { askNow } from "../../lib/store/asking.ts";
-import { FolderSizes } from "../../lib/store/folder_sizes.ts";
+import { askNow } from "../../lib/server/store/asking.ts";
+import { FolderSizes } from "../../lib/server/store/folder_sizes.ts";
 import { MemoryDisk } from "../support/fakes/memory_disk.ts";
 
 it("a folder that is gone has the size 0, and the other one is still measured", () => {

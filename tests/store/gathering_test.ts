@@ -2,8 +2,8 @@
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { OpCode } from "../../lib/txn/opcodes.ts";
-import { makeTxn } from "../../lib/txn/txn.ts";
+import { OpCode } from "../../lib/codec/txn/opcodes.ts";
+import { makeTxn } from "../../lib/codec/txn/txn.ts";
 import { newDisk, open } from "../support/data/store_open.ts";
 
 const [A, B, C, D] = [1n, 2n, 3n, 4n];

@@ -3,8 +3,8 @@
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { Marker, readMark, shortfall } from "../../lib/store/mark.ts";
-import { replacedFiles, trimSetAside } from "../../lib/store/set_aside.ts";
+import { Marker, readMark, shortfall } from "../../lib/server/store/mark.ts";
+import { replacedFiles, trimSetAside } from "../../lib/server/store/set_aside.ts";
 import { breakDisk, DISK_FAULT } from "../backup/folders.ts";
 import { Workload } from "../support/data/store_kit.ts";
 import { diskWith, feed, newDisk, open, treeAfter } from "../support/data/store_open.ts";

@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { it } from "node:test";
-import { mend } from "../../lib/store/mend.ts";
+import { mend } from "../../lib/server/store/mend.ts";
 
 const fileOf = (name) => ({ path: `/d/${name}`, name, zxid: BigInt(`0x${name.split(".")[1]}`) });
 const [LOG, SNAPSHOT] = ["log.1", "snapshot.1f.tmp"].map(fileOf);

@@ -4,7 +4,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { Fault } from "../../lib/base/errors.ts";
-import { NeededFiles } from "../../lib/store/needed_files.ts";
+import { NeededFiles } from "../../lib/server/store/needed_files.ts";
 import { breakDisk, DISK_FAULT } from "../backup/folders.ts";
 import { newDisk } from "../support/data/store_open.ts";
 import { bytes } from "../support/data/tree_txns.ts";

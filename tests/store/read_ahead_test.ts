@@ -2,13 +2,13 @@
 
 import assert from "node:assert/strict";
 import { it } from "node:test";
-import { askLater } from "../../lib/store/asking.ts";
-import { DiskLog } from "../../lib/store/log/disk_log.ts";
-import { LogTail } from "../../lib/store/log/tail.ts";
-import { LogWriter } from "../../lib/store/log/writer.ts";
+import { askLater } from "../../lib/server/store/asking.ts";
+import { DiskLog } from "../../lib/server/store/log/disk_log.ts";
+import { LogTail } from "../../lib/server/store/log/tail.ts";
+import { LogWriter } from "../../lib/server/store/log/writer.ts";
 import { World } from "../../lib/sim/world.ts";
-import { OpCode } from "../../lib/txn/opcodes.ts";
-import { makeTxn } from "../../lib/txn/txn.ts";
+import { OpCode } from "../../lib/codec/txn/opcodes.ts";
+import { makeTxn } from "../../lib/codec/txn/txn.ts";
 import { MemoryDisk } from "../support/fakes/memory_disk.ts";
 
 const COUNT = 60;

@@ -10,9 +10,9 @@ import {
   purge,
   type PurgeResult,
   SnapshotSchedule,
-} from "../../lib/store/retention.ts";
-import { removableFiles } from "../../lib/store/set_aside.ts";
-import { PIECE } from "../../lib/store/window.ts";
+} from "../../lib/server/store/retention.ts";
+import { removableFiles } from "../../lib/server/store/set_aside.ts";
+import { PIECE } from "../../lib/server/store/window.ts";
 import { MemoryDisk } from "../support/fakes/memory_disk.ts";
 import { SeededRandom, silent } from "../support/data/store_kit.ts";
 

@@ -3,8 +3,8 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { type Fault, isFault } from "../../lib/base/errors.ts";
-import { LogReader } from "../../lib/store/log/reader.ts";
-import type { Txn } from "../../lib/txn/txn.ts";
+import { LogReader } from "../../lib/server/store/log/reader.ts";
+import type { Txn } from "../../lib/codec/txn/txn.ts";
 import { MemoryDisk } from "../support/fakes/memory_disk.ts";
 import { describe as describeTree, treeOptions, Workload } from "../support/data/store_kit.ts";
 import { diskWith, feed, newDisk, open, treeAfter } from "../support/data/store_open.ts";

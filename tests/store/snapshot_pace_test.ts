@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { SnapshotPace } from "../../lib/store/snapshot/pace.ts";
+import { SnapshotPace } from "../../lib/server/store/snapshot/pace.ts";
 import { ManualClock } from "../support/data/store_kit.ts";
 
 /** Returns a function that writes 500 slices, and returns their share of the time. */

@@ -9,21 +9,25 @@ import { deflateRawSync, gunzipSync, gzipSync } from "node:zlib";
 import { describe, test } from "node:test";
 import { adler32, ADLER32_START } from "../../lib/base/adler32.ts";
 import { Fault, isFault } from "../../lib/base/errors.ts";
-import { Output } from "../../lib/codec/output.ts";
+import { Output } from "../../lib/codec/bytes/output.ts";
 import { HostDisk } from "../../lib/host/disk/disk.ts";
-import { writeACL, writeStatPersisted } from "../../lib/records/data.ts";
-import { gunzipSource } from "../../lib/store/snapshot/inflate.ts";
+import { writeACL, writeStatPersisted } from "../../lib/codec/records/data.ts";
+import { gunzipSource } from "../../lib/server/store/snapshot/inflate.ts";
 import {
   decodeBlock,
   snappyChunks,
   snappyHeader,
   unsnappySource,
-} from "../../lib/store/snapshot/snappy.ts";
-import { looksWhole, readSnapshot, wholeSnapshots } from "../../lib/store/snapshot/reader.ts";
-import { SnapshotWriter } from "../../lib/store/snapshot/writer.ts";
-import type { Source } from "../../lib/store/window.ts";
-import { TreeLoader } from "../../lib/tree/loader.ts";
-import { Tree } from "../../lib/tree/tree.ts";
+} from "../../lib/server/store/snapshot/snappy.ts";
+import {
+  looksWhole,
+  readSnapshot,
+  wholeSnapshots,
+} from "../../lib/server/store/snapshot/reader.ts";
+import { SnapshotWriter } from "../../lib/server/store/snapshot/writer.ts";
+import type { Source } from "../../lib/server/store/window.ts";
+import { TreeLoader } from "../../lib/server/tree/loader.ts";
+import { Tree } from "../../lib/server/tree/tree.ts";
 import { MemoryDisk } from "../support/fakes/memory_disk.ts";
 import {
   describe as describeTree,

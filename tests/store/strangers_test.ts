@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { Strangers } from "../../lib/store/strangers.ts";
+import { Strangers } from "../../lib/server/store/strangers.ts";
 
 const DIRS = { snapshots: "/data", logs: "/logs" };
 const pathOf = (name) => `${name.startsWith("log") ? DIRS.logs : DIRS.snapshots}/${name}`;

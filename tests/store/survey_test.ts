@@ -4,12 +4,12 @@ import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { gzipSync } from "node:zlib";
 import { atOnce } from "../../lib/base/steps.ts";
-import { LogReader } from "../../lib/store/log/reader.ts";
-import { mend } from "../../lib/store/mend.ts";
-import { planPurge } from "../../lib/store/retention.ts";
-import { survey } from "../../lib/store/survey.ts";
-import { SnapshotWriter } from "../../lib/store/snapshot/writer.ts";
-import { Tree } from "../../lib/tree/tree.ts";
+import { LogReader } from "../../lib/server/store/log/reader.ts";
+import { mend } from "../../lib/server/store/mend.ts";
+import { planPurge } from "../../lib/server/store/retention.ts";
+import { survey } from "../../lib/server/store/survey.ts";
+import { SnapshotWriter } from "../../lib/server/store/snapshot/writer.ts";
+import { Tree } from "../../lib/server/tree/tree.ts";
 import {
   describe as describeTree,
   silent,

@@ -5,12 +5,18 @@ import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { Fault } from "../../lib/base/errors.ts";
 import { hex } from "../../lib/base/ids.ts";
-import { LogHistory } from "../../lib/store/log/history.ts";
-import { LogReader } from "../../lib/store/log/reader.ts";
-import { compressionOf, filesFrom, filesOf, logName, zxidOfName } from "../../lib/store/names.ts";
-import { LogWriter } from "../../lib/store/log/writer.ts";
-import { OpCode } from "../../lib/txn/opcodes.ts";
-import { decodeTxn, makeTxn, type Txn } from "../../lib/txn/txn.ts";
+import { LogHistory } from "../../lib/server/store/log/history.ts";
+import { LogReader } from "../../lib/server/store/log/reader.ts";
+import {
+  compressionOf,
+  filesFrom,
+  filesOf,
+  logName,
+  zxidOfName,
+} from "../../lib/server/store/names.ts";
+import { LogWriter } from "../../lib/server/store/log/writer.ts";
+import { OpCode } from "../../lib/codec/txn/opcodes.ts";
+import { decodeTxn, makeTxn, type Txn } from "../../lib/codec/txn/txn.ts";
 import { MemoryDisk } from "../support/fakes/memory_disk.ts";
 import { silent, Workload } from "../support/data/store_kit.ts";
 

@@ -6,7 +6,12 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, describe, it } from "node:test";
 import { HostDisk } from "../../lib/host/disk/disk.ts";
-import { endOfData, firstNonZero, leadingZeros, unpaddedSize } from "../../lib/store/zeros.ts";
+import {
+  endOfData,
+  firstNonZero,
+  leadingZeros,
+  unpaddedSize,
+} from "../../lib/server/store/zeros.ts";
 
 describe("leading zeros", () => {
   it("end at any non-zero byte, whatever the length and the alignment", () => {

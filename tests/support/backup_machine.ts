@@ -1,15 +1,15 @@
 // A machine beside a simulated ensemble that runs `zkpeer observe --backup`: the guest, the feed and
 // the recorder of production. Its disk survives its processes.
 
-import { writeDataDir } from "../../lib/backup/rebuild.ts";
-import { Recorder, type RecorderOptions } from "../../lib/backup/recorder.ts";
-import { resumeSteps, type Resumption } from "../../lib/backup/resume.ts";
+import { writeDataDir } from "../../lib/tools/backup/rebuild.ts";
+import { Recorder, type RecorderOptions } from "../../lib/tools/backup/recorder.ts";
+import { resumeSteps, type Resumption } from "../../lib/tools/backup/resume.ts";
 import { type Fault, isFault } from "../../lib/base/errors.ts";
 import { epochOf } from "../../lib/base/ids.ts";
 import { atOnce } from "../../lib/base/steps.ts";
-import { sourceOf } from "../../lib/feed/peer_source.ts";
-import { guestConfig } from "../../lib/peer/guest/config.ts";
-import { Peer, type PeerPorts } from "../../lib/peer/peer.ts";
+import { sourceOf } from "../../lib/tools/feed/peer_source.ts";
+import { guestConfig } from "../../lib/server/peer/guest/config.ts";
+import { Peer, type PeerPorts } from "../../lib/server/peer/peer.ts";
 import { type Cluster, memberLine } from "../../lib/sim/cluster.ts";
 import { SimDisk, SimStorage } from "../../lib/sim/disk.ts";
 import { SimNetwork } from "../../lib/sim/network.ts";

@@ -2,11 +2,11 @@
 // state that a member passes on its way to serving. The backup may offer only those.
 
 import assert from "node:assert/strict";
-import { type Range, rangesOf } from "../../lib/backup/contents.ts";
-import { epochAfter } from "../../lib/backup/epoch.ts";
-import { historiesOf, logsOf } from "../../lib/backup/histories.ts";
-import { openLosses } from "../../lib/backup/losses.ts";
-import { rebuildSteps, writeDataDir } from "../../lib/backup/rebuild.ts";
+import { type Range, rangesOf } from "../../lib/tools/backup/contents.ts";
+import { epochAfter } from "../../lib/tools/backup/epoch.ts";
+import { historiesOf, logsOf } from "../../lib/tools/backup/histories.ts";
+import { openLosses } from "../../lib/tools/backup/losses.ts";
+import { rebuildSteps, writeDataDir } from "../../lib/tools/backup/rebuild.ts";
 import { isFault } from "../../lib/base/errors.ts";
 import { hex } from "../../lib/base/ids.ts";
 import { atOnce } from "../../lib/base/steps.ts";
@@ -17,9 +17,9 @@ import { drawKinds } from "../../lib/sim/kinds.ts";
 import { BALLAST_BYTES } from "../../lib/sim/shape.ts";
 import { SimClient } from "../../lib/sim/workload.ts";
 import { Process, World } from "../../lib/sim/world.ts";
-import { LogHistory } from "../../lib/store/log/history.ts";
-import { Tree } from "../../lib/tree/tree.ts";
-import { copyTxn } from "../../lib/txn/txn.ts";
+import { LogHistory } from "../../lib/server/store/log/history.ts";
+import { Tree } from "../../lib/server/tree/tree.ts";
+import { copyTxn } from "../../lib/codec/txn/txn.ts";
 
 export const MINUTE = 60_000;
 const BACKUP = "/backup";

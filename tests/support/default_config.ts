@@ -1,6 +1,11 @@
 // The configuration of a standalone server that needs no file.
 
-import { complaintText, type Config, loadConfig, WITHOUT_FILE } from "../../lib/config/config.ts";
+import {
+  complaintText,
+  type Config,
+  loadConfig,
+  WITHOUT_FILE,
+} from "../../lib/server/config/config.ts";
 
 export function defaultConfig(
   options: {

@@ -2,7 +2,7 @@
 // frequent. Text has no surrogates unless requested, because they do not survive encoding and
 // decoding in Java either (client.md 1.3).
 
-import { type FieldType, isShape, isVector, type Primitive } from "../../lib/codec/shape.ts";
+import { type FieldType, isShape, isVector, type Primitive } from "../../lib/codec/bytes/shape.ts";
 
 /** The same seed gives the same numbers on every runtime. */
 export class Seeded {

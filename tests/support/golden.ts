@@ -5,7 +5,7 @@ import { Buffer } from "node:buffer";
 import { readFileSync, writeFileSync } from "node:fs";
 import process from "node:process";
 import { fileURLToPath } from "node:url";
-import type { Json } from "../../lib/codec/json.ts";
+import type { Json } from "../../lib/codec/bytes/json.ts";
 
 export interface Row {
   readonly name: string;

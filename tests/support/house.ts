@@ -10,77 +10,112 @@ export interface Finding {
 
 // ---- who may import whom (architecture.md; txn stands between records and wire) ---------
 
-const CODEC = ["base", "text", "codec"];
-const RECORDS = [...CODEC, "records", "txn"];
-const WIRE = [...RECORDS, "wire", "auth", "tree"];
+const CODEC = ["base", "base/text", "codec/bytes"];
+const RECORDS = [...CODEC, "codec/records", "codec/txn"];
+const WIRE = [...RECORDS, "codec/wire", "server/auth", "server/tree"];
 const ALL_BELOW_HOST = [
   ...WIRE,
-  "config",
-  "store",
-  "usage",
-  "zab",
-  "server",
-  "admin",
-  "peer",
+  "server/config",
+  "server/store",
+  "server/usage",
+  "server/zab",
+  "server/requests",
+  "server/admin",
+  "server/peer",
   "client",
-  "remote",
-  "undo",
-  "capture",
+  "tools/remote",
+  "tools/undo",
+  "tools/capture",
 ];
 
 /** Folder of lib -> other folders that it may import. `ports` is lib/ports.ts. */
 export const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   base: [],
-  text: ["base"],
-  web: ["base", "text", "usage", "admin"],
+  "base/text": ["base"],
+  "tools/web": ["base", "base/text", "server/usage", "server/admin"],
   ports: ["base"],
-  codec: ["base"],
-  records: CODEC,
-  txn: [...CODEC, "records"],
-  wire: [...RECORDS, "ports"],
-  config: ["base", "text"],
-  tls: ["base", "text", "auth"],
-  auth: [...RECORDS, "ports"],
-  tree: [...RECORDS, "ports"],
-  store: [...RECORDS, "ports", "tree"],
-  feed: [...ALL_BELOW_HOST, "ports"],
-  backup: [...RECORDS, "ports", "tree", "store", "feed"],
-  zab: WIRE,
-  usage: WIRE,
-  server: [...WIRE, "usage"],
-  admin: [...WIRE, "usage"],
-  peer: [...WIRE, "config", "store", "usage", "zab", "server", "admin"],
+  "codec/bytes": ["base"],
+  "codec/records": CODEC,
+  "codec/txn": [...CODEC, "codec/records"],
+  "codec/wire": [...RECORDS, "ports"],
+  "server/config": ["base", "base/text"],
+  "server/tls": ["base", "base/text", "server/auth"],
+  "server/auth": [...RECORDS, "ports"],
+  "server/tree": [...RECORDS, "ports"],
+  "server/store": [...RECORDS, "ports", "server/tree"],
+  "tools/feed": [...ALL_BELOW_HOST, "ports"],
+  "tools/backup": [...RECORDS, "ports", "server/tree", "server/store", "tools/feed"],
+  "server/zab": WIRE,
+  "server/usage": WIRE,
+  "server/requests": [...WIRE, "server/usage"],
+  "server/admin": [...WIRE, "server/usage"],
+  "server/peer": [
+    ...WIRE,
+    "server/config",
+    "server/store",
+    "server/usage",
+    "server/zab",
+    "server/requests",
+    "server/admin",
+  ],
   client: WIRE,
-  remote: [...WIRE, "ports", "config", "tls", "usage", "zab", "admin", "peer", "client"],
-  console: [...WIRE, "ports", "usage", "admin", "peer", "client", "remote", "web"],
-  wireshark: [...WIRE, "zab", "client"],
-  undo: [...WIRE, "client"],
-  capture: [...WIRE, "auth", "usage", "zab", "web"],
-  observe: [...ALL_BELOW_HOST, "ports", "feed"],
-  host: ["base", "ports", "tls"],
-  sim: [...ALL_BELOW_HOST, "ports", "feed", "backup"],
-  testbed: [...ALL_BELOW_HOST, "ports", "host", "wiring"],
-  std: [],
-  wiring: [
+  "tools/remote": [
     ...WIRE,
     "ports",
-    "config",
-    "tls",
-    "store",
-    "server",
-    "peer",
+    "server/config",
+    "server/tls",
+    "server/usage",
+    "server/zab",
+    "server/admin",
+    "server/peer",
     "client",
-    "remote",
-    "admin",
-    "console",
-    "conform",
-    "launch",
-    "feed",
-    "backup",
+  ],
+  "tools/console": [
+    ...WIRE,
+    "ports",
+    "server/usage",
+    "server/admin",
+    "server/peer",
+    "client",
+    "tools/remote",
+    "tools/web",
+  ],
+  "tools/wireshark": [...WIRE, "server/zab", "client"],
+  "tools/undo": [...WIRE, "client"],
+  "tools/capture": [...WIRE, "server/auth", "server/usage", "server/zab", "tools/web"],
+  "tools/observe": [...ALL_BELOW_HOST, "ports", "tools/feed"],
+  host: ["base", "ports", "server/tls"],
+  sim: [...ALL_BELOW_HOST, "ports", "tools/feed", "tools/backup"],
+  testbed: [...ALL_BELOW_HOST, "ports", "host", "host/wiring"],
+  std: [],
+  "host/wiring": [
+    ...WIRE,
+    "ports",
+    "server/config",
+    "server/tls",
+    "server/store",
+    "server/requests",
+    "server/peer",
+    "client",
+    "tools/remote",
+    "server/admin",
+    "tools/console",
+    "tools/conform",
+    "host/launch",
+    "tools/feed",
+    "tools/backup",
     "host",
   ],
-  launch: ["base", "config", "host"],
-  conform: [...WIRE, "ports", "config", "client", "remote", "capture", "web"],
+  "host/launch": ["base", "server/config", "host"],
+  "tools/conform": [
+    ...WIRE,
+    "ports",
+    "server/config",
+    "client",
+    "tools/remote",
+    "tools/capture",
+    "tools/web",
+  ],
   cli: ["*"],
 };
 
@@ -89,37 +124,37 @@ const PORT_FACTS = new Set(["Instant", "Millis", "Address", "Trace", "Random"]);
 
 /** Files of layers 4 and 5 that connect ports with machines. */
 const DRIVERS =
-  /^lib\/(peer\/(?!settings)[\w/]+|admin\/exchange|client\/(client|connection|session_link|async\/alarms))\.ts$/;
+  /^lib\/(server\/peer\/(?!settings)[\w/]+|server\/admin\/exchange|client\/(client|connection|session_link|async\/alarms))\.ts$/;
 
 /** The script of the report runs the command's filter. Nothing imports that script. */
 const FILTER_OF_DECODE =
-  /^lib\/(capture\/output\/criteria|cli\/decode\/filter_options|cli\/frame\/options)\.ts$/;
+  /^lib\/(tools\/capture\/output\/criteria|cli\/decode\/filter_options|cli\/frame\/options)\.ts$/;
 
 /** Packages, and the places that may use them. */
 const PACKAGES: readonly [specifier: RegExp, allowed: RegExp, where: string][] = [
   [
     /^zod\/mini$/,
-    /^lib\/(text|config|backup|peer\/operators|console|conform|cli)\/|^lib\/admin\/(outlook|lost_history|usage_page)/,
+    /^lib\/(base\/text|server\/(config|peer\/operators)|tools\/(backup|console|conform)|cli)\/|^lib\/server\/admin\/(outlook|lost_history|usage_page)/,
     "the readers of settings and of JSON",
   ],
   [/^@std\/(bytes|cli)(\/[\w-]+)?$/, /^lib\/|^jute\/|^tests\/|^bench\/|^mod\.ts$/, "lib"],
-  [/^lossless-json$/, /^lib\/remote\/page\.ts$/, "the reader of the AdminServer's pages"],
-  [/^pako$/, /^lib\/store\/snapshot\/inflate\.ts$/, "the reader of compressed snapshots"],
-  [/^uplot$/, /^lib\/web\/browser\/console\//, "the charts of the console"],
+  [/^lossless-json$/, /^lib\/tools\/remote\/page\.ts$/, "the reader of the AdminServer's pages"],
+  [/^pako$/, /^lib\/server\/store\/snapshot\/inflate\.ts$/, "the reader of compressed snapshots"],
+  [/^uplot$/, /^lib\/tools\/web\/browser\/console\//, "the charts of the console"],
   [/^node:buffer$/, /^/, "anywhere"],
   [
     /^node:crypto$/,
-    /^lib\/(auth|tls|host|wiring|launch|cli)\/|^tests\/|^bench\//,
-    "lib/auth and lib/tls (functions of bytes), lib/host",
+    /^lib\/(server\/(auth|tls)|host|cli)\/|^tests\/|^bench\//,
+    "lib/server/auth and lib/server/tls (functions of bytes), lib/host",
   ],
   [
     /^node:zlib$/,
-    /^lib\/(store|capture|host|cli)\/|^lib\/tree\/data_sum|^tests\/|^bench\//,
-    "lib/store, lib/capture, the checksum of data",
+    /^lib\/(server\/store|tools\/capture|host|cli)\/|^lib\/server\/tree\/data_sum|^tests\/|^bench\//,
+    "lib/server/store, lib/tools/capture, the checksum of data",
   ],
   [
     /^node:/,
-    /^lib\/(host|wiring|launch|cli)\/|^lib\/testbed\/(embed|folder)\.ts|^tests\/|^jute\/|^bench\//,
+    /^lib\/(host|cli)\/|^lib\/testbed\/(embed|folder)\.ts|^tests\/|^jute\/|^bench\//,
     "lib/host, lib/cli, tests, jute",
   ],
 ];
@@ -151,9 +186,11 @@ function importsOf(source: string, code: string): Import[] {
   return found;
 }
 
+/** The row of the import table that a file belongs to. */
 function roomOf(path: string): string | null {
-  if (path === "lib/ports.ts") return "ports";
-  return /^lib\/(\w+)\//.exec(path)?.[1] ?? null;
+  if (!path.startsWith("lib/")) return null;
+  const [group, directory] = path.slice("lib/".length).replace(/\.ts$/, "").split("/");
+  return `${group}/${directory}` in MAY_IMPORT ? `${group}/${directory}` : group;
 }
 
 /** A command is a folder or a file of lib/cli. */
@@ -188,7 +225,7 @@ export function importFindings(path: string, source: string, code = blank(source
     ) {
       say(`${specifier} belongs to the command ${other}; what commands share is in lib/cli/frame`);
     }
-    if (path.startsWith("lib/web/browser/report/") && FILTER_OF_DECODE.test(target)) continue;
+    if (path.startsWith("lib/tools/web/browser/report/") && FILTER_OF_DECODE.test(target)) continue;
     const allowed = MAY_IMPORT[room];
     if (allowed === undefined) say(`lib/${room} has no row in the import table`);
     else if (to === room || allowed.includes("*") || allowed.includes(to)) continue;
@@ -273,7 +310,7 @@ export function circleFindings(graph: ReadonlyMap<string, readonly string[]>): F
 const FLOORS = ["packets", "protocols", "incidents", "hosts", "output"] as const;
 
 const floorOf = (path: string): number =>
-  FLOORS.findIndex((floor) => path.startsWith(`lib/capture/${floor}/`));
+  FLOORS.findIndex((floor) => path.startsWith(`lib/tools/capture/${floor}/`));
 
 /** A floor imports itself and those below it, also by way of the files beside the floors. */
 export function floorFindings(graph: ReadonlyMap<string, readonly string[]>): Finding[] {
@@ -292,9 +329,9 @@ export function floorFindings(graph: ReadonlyMap<string, readonly string[]>): Fi
 // ---- bans -----------------------------------------------------------------------------------
 
 const SHELL =
-  /^(lib\/(web\/browser|host|wiring|launch|cli)|tests|jute|bench)\/|^lib\/testbed\/folder\.ts$/;
+  /^(lib\/(tools\/web\/browser|host|cli)|tests|jute|bench)\/|^lib\/testbed\/folder\.ts$/;
 const PROMISES =
-  /^(lib\/(web\/browser|host|wiring|launch|cli|conform|remote|undo|console|observe|testbed)|tests|jute|bench)\/|^lib\/client\/(?!session)|^lib\/capture\/(iterate|packets\/compressed)/;
+  /^(lib\/(tools\/(web\/browser|conform|remote|undo|console|observe)|host|cli|testbed)|tests|jute|bench)\/|^lib\/client\/(?!session)|^lib\/tools\/capture\/(iterate|packets\/compressed)/;
 
 /** A pattern over blanked code, the places where it is allowed, and the message. */
 const BANS: readonly [pattern: RegExp, allowed: RegExp | null, message: string][] = [
@@ -305,8 +342,8 @@ const BANS: readonly [pattern: RegExp, allowed: RegExp | null, message: string][
   ],
   [
     /\bimport\.meta\b/g,
-    /^(?!lib\/)|^lib\/(launch\/paths|cli\/main|host\/gssapi)\.ts$/,
-    "files have other places in the built package; use lib/launch/paths.ts",
+    /^(?!lib\/)|^lib\/(host\/paths|cli\/main|host\/gssapi)\.ts$/,
+    "files have other places in the built package; use lib/host/paths.ts",
   ],
   [/\bMath\.random\b/g, SHELL, "no randomness below the shell; take the port Random"],
   [

@@ -3,7 +3,7 @@
 import { execFileSync } from "node:child_process";
 import { symlinkSync } from "node:fs";
 import { join } from "node:path";
-import { ownPath } from "../../lib/launch/paths.ts";
+import { ownPath } from "../../lib/host/paths.ts";
 
 export const LAST_RELEASE = { version: "1.4.0", commit: "515067ae" };
 

@@ -2,11 +2,15 @@
 // whether it is a trouble. They go to a real server, and to a plain map of znodes as the judge.
 
 import { Buffer } from "node:buffer";
-import { TcpWriter, writePcapHeader, writePcapPacket } from "../../lib/capture/packets/write.ts";
-import { Output } from "../../lib/codec/output.ts";
-import { writeCreateRequest, writeMultiHeader } from "../../lib/records/client.ts";
-import { OpCode } from "../../lib/txn/opcodes.ts";
-import { MULTI_END, partHeader } from "../../lib/wire/multi.ts";
+import {
+  TcpWriter,
+  writePcapHeader,
+  writePcapPacket,
+} from "../../lib/tools/capture/packets/write.ts";
+import { Output } from "../../lib/codec/bytes/output.ts";
+import { writeCreateRequest, writeMultiHeader } from "../../lib/codec/records/client.ts";
+import { OpCode } from "../../lib/codec/txn/opcodes.ts";
+import { MULTI_END, partHeader } from "../../lib/codec/wire/multi.ts";
 import { seeded } from "./data/tree_txns.ts";
 import { FakeServer, OPEN } from "./fakes/server.ts";
 

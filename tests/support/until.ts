@@ -3,7 +3,7 @@
 import { clearTimeout, setImmediate, setTimeout } from "node:timers";
 import { setTimeout as wait } from "node:timers/promises";
 import { ZkError } from "../../lib/client/client.ts";
-import { ErrorCode } from "../../lib/txn/opcodes.ts";
+import { ErrorCode } from "../../lib/codec/txn/opcodes.ts";
 
 const UNBROKEN_MS = 120_000;
 

@@ -2,10 +2,10 @@
 // `play` sends it to a server without sockets, and shows each byte to a tap that can make a capture.
 
 import { Buffer } from "node:buffer";
-import type { Output } from "../../lib/codec/output.ts";
-import * as records from "../../lib/records/client.ts";
-import { OpCode } from "../../lib/txn/opcodes.ts";
-import { MULTI_END, partHeader } from "../../lib/wire/multi.ts";
+import type { Output } from "../../lib/codec/bytes/output.ts";
+import * as records from "../../lib/codec/records/client.ts";
+import { OpCode } from "../../lib/codec/txn/opcodes.ts";
+import { MULTI_END, partHeader } from "../../lib/codec/wire/multi.ts";
 import { FakeClient, type FakeServer, OPEN } from "./fakes/server.ts";
 import { Seeded } from "./generate.ts";
 

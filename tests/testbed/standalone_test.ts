@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { existsSync } from "node:fs";
 import { after, before, describe, it } from "node:test";
-import { SpaceWatch } from "../../lib/store/space_watch.ts";
+import { SpaceWatch } from "../../lib/server/store/space_watch.ts";
 import { client, connect, OpCode, OPEN_ACL, startServer } from "../../mod.ts";
 import { clientOf } from "./testbed_client.ts";
 import { unbroken, until } from "../support/until.ts";

@@ -8,7 +8,7 @@ import { join } from "node:path";
 import { it } from "node:test";
 import { statusOf } from "../../lib/cli/ensemble/status.ts";
 import { freePorts, STARTS_MAX } from "../../lib/host/net/free_ports.ts";
-import { startMembers } from "../../lib/launch/members.ts";
+import { startMembers } from "../../lib/host/launch/members.ts";
 import { startEnsembleOn } from "../../lib/testbed/embed.ts";
 import { connect } from "../../mod.ts";
 

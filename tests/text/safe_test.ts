@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { readable, readableJson, widthOf } from "../../lib/text/safe.ts";
+import { readable, readableJson, widthOf } from "../../lib/base/text/safe.ts";
 
 describe("foreign text", () => {
   const ESCAPED = [

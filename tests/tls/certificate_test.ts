@@ -3,9 +3,13 @@
 import assert from "node:assert/strict";
 import { constants, generateKeyPairSync, sign } from "node:crypto";
 import { describe, it } from "node:test";
-import { keyWeakness, parseCertificate, signatureProblem } from "../../lib/tls/certificate.ts";
-import { Der } from "../../lib/tls/der.ts";
-import { formProblem } from "../../lib/tls/strict_form.ts";
+import {
+  keyWeakness,
+  parseCertificate,
+  signatureProblem,
+} from "../../lib/server/tls/certificate.ts";
+import { Der } from "../../lib/server/tls/der.ts";
+import { formProblem } from "../../lib/server/tls/strict_form.ts";
 import {
   extension,
   issue,

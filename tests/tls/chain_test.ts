@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { Buffer } from "node:buffer";
 import { describe, it } from "node:test";
-import { parseCertificate, Purpose, signatureProblem } from "../../lib/tls/certificate.ts";
-import { Der } from "../../lib/tls/der.ts";
-import { hostsOf, namesHost } from "../../lib/tls/host_names.ts";
-import { parseRevocationList } from "../../lib/tls/revocation.ts";
-import { subjectName } from "../../lib/tls/subject_name.ts";
+import { parseCertificate, Purpose, signatureProblem } from "../../lib/server/tls/certificate.ts";
+import { Der } from "../../lib/server/tls/der.ts";
+import { hostsOf, namesHost } from "../../lib/server/tls/host_names.ts";
+import { parseRevocationList } from "../../lib/server/tls/revocation.ts";
+import { subjectName } from "../../lib/server/tls/subject_name.ts";
 import {
   extension,
   issue,

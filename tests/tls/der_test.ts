@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { it } from "node:test";
 import { fromHex, toHex } from "../../lib/base/hex_bytes.ts";
-import { Der, derOf } from "../../lib/tls/der.ts";
+import { Der, derOf } from "../../lib/server/tls/der.ts";
 import { text } from "../support/pki/certificates.ts";
 
 const [utc, generalized] = [0x17, 0x18].map((tag) => (time) => toHex(text(tag, time)));

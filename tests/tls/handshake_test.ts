@@ -3,8 +3,8 @@
 import assert from "node:assert/strict";
 import { it } from "node:test";
 import { toHex } from "../../lib/base/hex_bytes.ts";
-import { opensslCipher } from "../../lib/tls/ciphers.ts";
-import { certificateIn, clientHello } from "../../lib/tls/hello.ts";
+import { opensslCipher } from "../../lib/server/tls/ciphers.ts";
+import { certificateIn, clientHello } from "../../lib/server/tls/hello.ts";
 import { issue } from "../support/pki/certificates.ts";
 
 const sized = (bytes) => [bytes.length >> 8, bytes.length & 255, ...bytes];

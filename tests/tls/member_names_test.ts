@@ -3,8 +3,8 @@
 
 import assert from "node:assert/strict";
 import { it } from "node:test";
-import { parseCertificate } from "../../lib/tls/certificate.ts";
-import { listedHosts, MemberNames } from "../../lib/tls/member_names.ts";
+import { parseCertificate } from "../../lib/server/tls/certificate.ts";
+import { listedHosts, MemberNames } from "../../lib/server/tls/member_names.ts";
 import { issue } from "../support/pki/certificates.ts";
 
 const [first, second] = [1, 2].map(() => parseCertificate(issue({ name: "member" }).der));

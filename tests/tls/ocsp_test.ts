@@ -3,10 +3,10 @@
 import assert from "node:assert/strict";
 import { after, before, describe, it } from "node:test";
 import { RevocationProofs } from "../../lib/host/tls/revocation_proofs.ts";
-import { parseCertificate, Purpose } from "../../lib/tls/certificate.ts";
-import { decideChain } from "../../lib/tls/chain.ts";
-import { ocspQuestion } from "../../lib/tls/ocsp.ts";
-import { parseRevocationList } from "../../lib/tls/revocation.ts";
+import { parseCertificate, Purpose } from "../../lib/server/tls/certificate.ts";
+import { decideChain } from "../../lib/server/tls/chain.ts";
+import { ocspQuestion } from "../../lib/server/tls/ocsp.ts";
+import { parseRevocationList } from "../../lib/server/tls/revocation.ts";
 import { extension, issue, revoke, tlv } from "../support/pki/certificates.ts";
 import { OcspResponder } from "../support/pki/ocsp_responder.ts";
 import { lacking } from "../support/programs.ts";

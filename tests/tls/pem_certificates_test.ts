@@ -2,9 +2,9 @@
 
 import assert from "node:assert/strict";
 import { it } from "node:test";
-import { pemText } from "../../lib/tls/pem.ts";
-import { pemCertificates, pemRemarks } from "../../lib/tls/pem_certificates.ts";
-import { Purpose } from "../../lib/tls/certificate.ts";
+import { pemText } from "../../lib/server/tls/pem.ts";
+import { pemCertificates, pemRemarks } from "../../lib/server/tls/pem_certificates.ts";
+import { Purpose } from "../../lib/server/tls/certificate.ts";
 import { issue, oid, seq } from "../support/pki/certificates.ts";
 
 const { der, pem } = issue({ isCa: true });

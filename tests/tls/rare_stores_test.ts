@@ -6,13 +6,13 @@ import { createCipheriv, createHash, createHmac, pbkdf2Sync } from "node:crypto"
 import { describe, it } from "node:test";
 import { fromHex, toHex } from "../../lib/base/hex_bytes.ts";
 import { readStore } from "../../lib/host/tls/credentials.ts";
-import { Der } from "../../lib/tls/der.ts";
-import { readJks } from "../../lib/tls/jks.ts";
-import { decryptKey, derive, roundsOf } from "../../lib/tls/password_encryption.ts";
-import { pemBlocks, pemText } from "../../lib/tls/pem.ts";
-import { readPkcs12 } from "../../lib/tls/pkcs12.ts";
-import { decryptRc2 } from "../../lib/tls/rc2.ts";
-import { readKeyStore, readTrustStore } from "../../lib/tls/stores.ts";
+import { Der } from "../../lib/server/tls/der.ts";
+import { readJks } from "../../lib/server/tls/jks.ts";
+import { decryptKey, derive, roundsOf } from "../../lib/server/tls/password_encryption.ts";
+import { pemBlocks, pemText } from "../../lib/server/tls/pem.ts";
+import { readPkcs12 } from "../../lib/server/tls/pkcs12.ts";
+import { decryptRc2 } from "../../lib/server/tls/rc2.ts";
+import { readKeyStore, readTrustStore } from "../../lib/server/tls/stores.ts";
 import { issue, oid, replaced, seq, tlv } from "../support/pki/certificates.ts";
 
 const DATA = "1.2.840.113549.1.7.1";

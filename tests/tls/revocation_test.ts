@@ -4,10 +4,10 @@
 import assert from "node:assert/strict";
 import { Buffer } from "node:buffer";
 import { describe, it } from "node:test";
-import { parseCertificate, Purpose } from "../../lib/tls/certificate.ts";
-import { Der } from "../../lib/tls/der.ts";
-import { isOcspAnswer, ocspQuestion, parseOcspAnswer } from "../../lib/tls/ocsp.ts";
-import { isCurrent, parseRevocationList } from "../../lib/tls/revocation.ts";
+import { parseCertificate, Purpose } from "../../lib/server/tls/certificate.ts";
+import { Der } from "../../lib/server/tls/der.ts";
+import { isOcspAnswer, ocspQuestion, parseOcspAnswer } from "../../lib/server/tls/ocsp.ts";
+import { isCurrent, parseRevocationList } from "../../lib/server/tls/revocation.ts";
 import {
   extension,
   issue,

@@ -13,8 +13,8 @@ import {
   readTrustStore,
   typeBySuffix,
   withIssuers,
-} from "../../lib/tls/stores.ts";
-import { parseCertificate, Purpose } from "../../lib/tls/certificate.ts";
+} from "../../lib/server/tls/stores.ts";
+import { parseCertificate, Purpose } from "../../lib/server/tls/certificate.ts";
 import { issue, oid, seq } from "../support/pki/certificates.ts";
 import {
   ASCII_PASSWORD,

@@ -1,4 +1,4 @@
-// Finds branches of lib/zab, lib/store and lib/peer that the simulator never runs. It runs all
+// Finds branches of lib/server/zab, lib/server/store and lib/server/peer that the simulator never runs. It runs all
 // scenarios of fixtures/scripts and some seeds with V8's block coverage. Each seed also runs with
 // `--java`, `--reconfig` and `--guests`. fixtures/unreached.txt counts the places of each file that
 // are not reached there, with reasons. If a file has more, the program prints its places and exits
@@ -21,7 +21,7 @@ const SELF = fileURLToPath(import.meta.url);
 const ROOT = dirname(dirname(dirname(SELF)));
 const SCRIPTS = join(ROOT, "fixtures", "scripts");
 const LIST = join(ROOT, "fixtures", "unreached.txt");
-const WATCHED = "lib/(zab|store|peer)/";
+const WATCHED = "lib/server/(zab|store|peer)/";
 const SEEDS = "1..10";
 const NO_REASON = "unexplained";
 /** The places that are listed under {@link NO_REASON}. This number may only fall. */

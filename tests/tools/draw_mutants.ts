@@ -23,46 +23,50 @@ import { ProjectCopy, ROOT } from "./project_copy.ts";
  */
 export const AREAS: readonly (readonly [sources: string[], tests: string[]])[] = [
   // Decisions about data. Each has a table of rows, which comes before the tests of whole servers.
-  [["zab/election/census.ts"], ["peer/empty_voter_steps"]],
-  [["peer/empty_voter.ts"], ["peer/empty_voter_steps", "peer/empty_voter_test", "peer/late_data"]],
-  [["store/emptiness.ts", "store/mark.ts"], ["store/mark", "peer/lost_files"]],
+  [["server/zab/election/census.ts"], ["peer/empty_voter_steps"]],
+  [["server/peer/empty_voter.ts"], [
+    "peer/empty_voter_steps",
+    "peer/empty_voter_test",
+    "peer/late_data",
+  ]],
+  [["server/store/emptiness.ts", "server/store/mark.ts"], ["store/mark", "peer/lost_files"]],
   [
-    ["needed_files", "file_keeper", "strangers"].map((name) => `store/${name}.ts`),
+    ["needed_files", "file_keeper", "strangers"].map((name) => `server/store/${name}.ts`),
     ["peer/removed_files"],
   ],
-  [["store/mend.ts"], ["store/survey", "store/recovery"]],
+  [["server/store/mend.ts"], ["store/survey", "store/recovery"]],
   [
-    ["descent", "beginning", "losses"].map((name) => `backup/${name}.ts`),
+    ["descent", "beginning", "losses"].map((name) => `tools/backup/${name}.ts`),
     ["backup/loss_files", "backup/descent_test", "backup/beginning_test", "backup/losses_test"],
   ],
   [
-    ["runs", "falls", "deletions", "place_of_state"].map((name) => `backup/${name}.ts`),
+    ["runs", "falls", "deletions", "place_of_state"].map((name) => `tools/backup/${name}.ts`),
     ["backup/falls", "backup/runs", "backup/deletions", "backup/place_of_state", "undo/deletions"],
   ],
   [
-    ["backup/aftermath.ts", "cli/data/accident.ts"],
+    ["tools/backup/aftermath.ts", "cli/data/accident.ts"],
     ["undo/taken_items", "undo/one_event", "undo/deletions", "undo/accidents"],
   ],
-  [["undo/origin.ts"], ["undo/target"]],
-  [["server/leases.ts", "server/lapsed_holders.ts"], [
-    "server/lease_rules",
-    "server/leases_test",
+  [["tools/undo/origin.ts"], ["undo/target"]],
+  [["server/requests/leases.ts", "server/requests/lapsed_holders.ts"], [
+    "requests/lease_rules",
+    "requests/leases_test",
     "peer/client_lease",
   ]],
-  [["server/moves.ts"], ["server/keeping", "peer/moves"]],
-  [["zab/leader/leader.ts"], ["zab/leader", "peer/slow_sync", "zab/"]],
-  [["zab/leader/proof.ts"], ["zab/leader_test", "peer/client_lease"]],
+  [["server/requests/moves.ts"], ["requests/keeping", "peer/moves"]],
+  [["server/zab/leader/leader.ts"], ["zab/leader", "peer/slow_sync", "zab/"]],
+  [["server/zab/leader/proof.ts"], ["zab/leader_test", "peer/client_lease"]],
   [
-    ["admin/page_auth.ts", "admin/hiding.ts"],
+    ["server/admin/page_auth.ts", "server/admin/hiding.ts"],
     ["admin/page_auth", "admin/pages", "admin/four_letter"],
   ],
-  [["tls/member_names.ts"], ["host/member_names"]],
+  [["server/tls/member_names.ts"], ["host/member_names"]],
   [
     ["host/tls/tls_feed.ts", "host/net/link_stream.ts"],
     ["host/tls_feed", "host/http", "host/poller", "host/tls_epoll"],
   ],
   [
-    ["tls/"],
+    ["server/tls/"],
     [
       "tls/chain",
       "tls/certificate",
@@ -73,66 +77,84 @@ export const AREAS: readonly (readonly [sources: string[], tests: string[]])[] =
       "host/tls_test",
     ],
   ],
-  [["auth/"], ["auth/", "server/sasl"]],
-  [["undo/"], ["undo/", "cli/restore"]],
-  [["backup/"], ["backup/", "cli/restore", "undo/deletions", "cli/backup", "cli/histories"]],
-  [["feed/"], ["feed/", "backup/simulated"]],
+  [["server/auth/"], ["auth/", "requests/sasl"]],
+  [["tools/undo/"], ["undo/", "cli/restore"]],
+  [["tools/backup/"], ["backup/", "cli/restore", "undo/deletions", "cli/backup", "cli/histories"]],
+  [["tools/feed/"], ["feed/", "backup/simulated"]],
   [
     ["client/"],
     ["requests", "connection", "recipes", "watches", "session", ""].map((name) => `client/${name}`),
   ],
-  [["admin/outlook.ts"], ["peer/late_loop", "admin/"]],
-  [["server/inspect.ts"], ["admin/four_letter", "admin/pages", "server/"]],
-  [["store/store.ts"], ["store/store", "peer/removed_files", "store/"]],
-  [["launch/members.ts"], ["testbed/taken_ports", "launch/", "cli/ensemble"]],
-  [["admin/health.ts"], ["admin/health", "sim/verdict", "cli/status"]],
+  [["server/admin/outlook.ts"], ["peer/late_loop", "admin/"]],
+  [["server/requests/inspect.ts"], ["admin/four_letter", "admin/pages", "requests/"]],
+  [["server/store/store.ts"], ["store/store", "peer/removed_files", "store/"]],
+  [["host/launch/members.ts"], ["testbed/taken_ports", "launch/", "cli/ensemble"]],
+  [["server/admin/health.ts"], ["admin/health", "sim/verdict", "cli/status"]],
   [
-    ["limits", "client_room", "write_room", "usage", "refusals"].map((name) => `server/${name}.ts`),
-    ["server/room", "server/limits", "peer/memory"],
+    ["limits", "client_room", "write_room", "usage", "refusals"].map((name) =>
+      `server/requests/${name}.ts`
+    ),
+    ["requests/room", "requests/limits", "peer/memory"],
   ],
-  [["peer/links/election.ts"], ["peer/multi_address", "peer/"]],
-  [["peer/links/clients.ts"], ["peer/client_address", "peer/"]],
-  [["peer/roles/leader.ts"], ["peer/metrics", "peer/"]],
-  [["peer/member.ts"], ["peer/election", "peer/silent_leader", "peer/"]],
-  [["peer/membership_files.ts"], ["peer/memberships", "peer/reconfig"]],
-  [["peer/peer.ts"], ["peer/keeping", "peer/"]],
-  [["peer/settings.ts"], ["peer/observer_master", "peer/"]],
-  [["peer/guest/"], ["peer/guest_search", "peer/guest", "sim/guests"]],
+  [["server/peer/links/election.ts"], ["peer/multi_address", "peer/"]],
+  [["server/peer/links/clients.ts"], ["peer/client_address", "peer/"]],
+  [["server/peer/roles/leader.ts"], ["peer/metrics", "peer/"]],
+  [["server/peer/member.ts"], ["peer/election", "peer/silent_leader", "peer/"]],
+  [["server/peer/membership_files.ts"], ["peer/memberships", "peer/reconfig"]],
+  [["server/peer/peer.ts"], ["peer/keeping", "peer/"]],
+  [["server/peer/settings.ts"], ["peer/observer_master", "peer/"]],
+  [["server/peer/guest/"], ["peer/guest_search", "peer/guest", "sim/guests"]],
   [["sim/checks.ts"], ["sim/checks", "sim/seeds"]],
   [["sim/script"], ["sim/scripts"]],
   // The hold
-  [["server/keeping.ts"], ["server/keeping", "peer/client_hold", "peer/keeping", "peer/audit"]],
+  [["server/requests/keeping.ts"], [
+    "requests/keeping",
+    "peer/client_hold",
+    "peer/keeping",
+    "peer/audit",
+  ]],
   [
-    ["peer/client_hold.ts", "zab/election/departures.ts"],
+    ["server/peer/client_hold.ts", "server/zab/election/departures.ts"],
     ["peer/client_hold", "peer/arrivals", "peer/keeping", "peer/dead_leader"],
   ],
-  [["peer/links/lobby.ts"], ["peer/arrivals", "peer/clients"]],
+  [["server/peer/links/lobby.ts"], ["peer/arrivals", "peer/clients"]],
   // The step-down
-  [["peer/step_down.ts", "peer/roles/hand_over.ts"], ["peer/hand_over", "peer/step_down_test"]],
+  [["server/peer/step_down.ts", "server/peer/roles/hand_over.ts"], [
+    "peer/hand_over",
+    "peer/step_down_test",
+  ]],
   [
-    ["cli/step_down.ts", "remote/step_down.ts", "remote/admin_login.ts"],
+    ["cli/step_down.ts", "tools/remote/step_down.ts", "tools/remote/admin_login.ts"],
     ["remote/step_down", "cli/step_down_outcomes", "cli/step_down_test"],
   ],
   // The self-tests
-  [["peer/self_test/files.ts"], ["peer/removed_files", "peer/routine", "peer/self_test"]],
-  [["peer/self_test/"], ["peer/routine", "peer/self_test", "peer/voter_tests", "sim/verdict"]],
-  [["admin/prospects.ts", "admin/next_election.ts"], ["admin/prospects", "admin/health"]],
-  [["remote/outlooks.ts", "remote/outside.ts"], ["remote/out", "sim/verdict"]],
+  [["server/peer/self_test/files.ts"], ["peer/removed_files", "peer/routine", "peer/self_test"]],
+  [["server/peer/self_test/"], [
+    "peer/routine",
+    "peer/self_test",
+    "peer/voter_tests",
+    "sim/verdict",
+  ]],
+  [["server/admin/prospects.ts", "server/admin/next_election.ts"], [
+    "admin/prospects",
+    "admin/health",
+  ]],
+  [["tools/remote/outlooks.ts", "tools/remote/outside.ts"], ["remote/out", "sim/verdict"]],
   // The dry run
   [
-    ["wiring/rehearsal.ts", "host/disk/untouched_disk.ts"],
+    ["host/wiring/rehearsal.ts", "host/disk/untouched_disk.ts"],
     ["host/untouched_disk", "peer/misfits", "cli/dry_run_outcomes"],
   ],
   [
     [
       ...["dry_run", "java_defaults", "port_changes", "unknown_keys", "losses"]
         .map((name) => `cli/serve/${name}.ts`),
-      "config/security_names.ts",
-      "wiring/running_server.ts",
+      "server/config/security_names.ts",
+      "host/wiring/running_server.ts",
     ],
     ["cli/running_server", "cli/dry_run_test", "cli/losses_test", "cli/dry_run_outcomes"],
   ],
-  [["wiring/loopback_check.ts"], ["cli/loopback"]],
+  [["host/wiring/loopback_check.ts"], ["cli/loopback"]],
   // Commands. All tests of their folder would take a quarter of an hour for each survivor.
   [["cli/data/restore_into.ts"], ["undo/undo", "undo/", "cli/restore", "cli/histories"]],
   [
@@ -145,7 +167,7 @@ export const AREAS: readonly (readonly [sources: string[], tests: string[]])[] =
   [["cli/main.ts"], ["cli/cli_test", "cli/spelling", "cli/serve_test"]],
   [["cli/frame/show.ts"], ["cli/inspect", "cli/histories", "cli/restore", "cli/secrets"]],
   [
-    ["wiring/tls_settings.ts"],
+    ["host/wiring/tls_settings.ts"],
     ["host/tls_versions", "host/split_stores", "host/member_names", "cli/tls", "cli/reload"],
   ],
   [["cli/decode/"], ["capture/output", "capture/files", "capture/summary", "cli/tls"]],
@@ -154,14 +176,17 @@ export const AREAS: readonly (readonly [sources: string[], tests: string[]])[] =
   // A silent leader, the planned stop, and the watch for lost data
   [
     [
-      "zab/election/silence.ts",
-      "peer/silence_watch.ts",
+      "server/zab/election/silence.ts",
+      "server/peer/silence_watch.ts",
     ],
     ["zab/silence", "peer/silent_leader", "peer/short_outage"],
   ],
-  [["zab/beat.ts"], ["zab/beat", "peer/lease"]],
-  [["peer/planned_stop.ts", "server/parting.ts"], ["peer/planned_stop", "peer/step_down_test"]],
-  [["peer/loss_watch.ts", "tree/landmarks.ts"], ["peer/lost_history"]],
+  [["server/zab/beat.ts"], ["zab/beat", "peer/lease"]],
+  [["server/peer/planned_stop.ts", "server/requests/parting.ts"], [
+    "peer/planned_stop",
+    "peer/step_down_test",
+  ]],
+  [["server/peer/loss_watch.ts", "server/tree/landmarks.ts"], ["peer/lost_history"]],
   // Sockets and files
   [
     ["host/net/epoll/", "host/loop_work.ts"],
@@ -184,57 +209,77 @@ export const AREAS: readonly (readonly [sources: string[], tests: string[]])[] =
     ["host/call_order", "host/drivers", "host/flush_mailbox", "host/rolling_file", "host/disk"],
   ],
   [["host/system/memory_groups.ts"], ["host/memory_groups"]],
-  [["store/read_ahead.ts"], ["store/read_ahead", "peer/frozen_disk"]],
+  [["server/store/read_ahead.ts"], ["store/read_ahead", "peer/frozen_disk"]],
   [
-    ["store/asking.ts", "store/folder_sizes.ts"],
+    ["server/store/asking.ts", "server/store/folder_sizes.ts"],
     ["store/disk_space", "store/store", "peer/blocking_calls", "peer/frozen_disk"],
   ],
   // The account of usage, and the log lines about clients
-  [["usage/"], ["usage/", "observe/top", "server/accounting", "cli/top"]],
-  [["server/accounting.ts"], ["server/accounting", "server/slow_requests", "cli/top"]],
-  [["server/slow_requests.ts", "server/long_lists.ts"], ["server/slow_requests"]],
-  [["server/session_troubles.ts"], ["server/session_troubles"]],
-  [["remote/usage.ts", "admin/usage_page.ts", "cli/top.ts"], ["cli/top"]],
-  [["remote/session_rates.ts"], ["remote/session_rates", "cli/top"]],
+  [["server/usage/"], ["usage/", "observe/top", "requests/accounting", "cli/top"]],
+  [["server/requests/accounting.ts"], ["requests/accounting", "requests/slow_requests", "cli/top"]],
+  [["server/requests/slow_requests.ts", "server/requests/long_lists.ts"], [
+    "requests/slow_requests",
+  ]],
+  [["server/requests/session_troubles.ts"], ["requests/session_troubles"]],
+  [["tools/remote/usage.ts", "server/admin/usage_page.ts", "cli/top.ts"], ["cli/top"]],
+  [["tools/remote/session_rates.ts"], ["remote/session_rates", "cli/top"]],
   // The causes of a member's silence
   [
-    ["admin/silence.ts", "admin/unknowns.ts", "remote/tls_mismatch.ts"],
+    ["server/admin/silence.ts", "server/admin/unknowns.ts", "tools/remote/tls_mismatch.ts"],
     ["admin/health", "remote/silence_test"],
   ],
   // The findings of the decoder
   [
     [
-      "capture/incidents/applications/",
-      "capture/incidents/tree/",
-      "capture/protocols/parts.ts",
-      "capture/protocols/repeats.ts",
+      "tools/capture/incidents/applications/",
+      "tools/capture/incidents/tree/",
+      "tools/capture/protocols/parts.ts",
+      "tools/capture/protocols/repeats.ts",
     ],
     ["capture/applications", "capture/usage", "capture/tree_state", "capture/limits"],
   ],
   [
-    ["explanations", "link_end", "restarts"].map((name) => `capture/incidents/findings/${name}.ts`),
+    ["explanations", "link_end", "restarts"].map((name) =>
+      `tools/capture/incidents/findings/${name}.ts`
+    ),
     ["findings", "incidents", "tcp", "fates", "applications", "sim"].map((name) =>
       `capture/${name}`
     ),
   ],
-  [["capture/incidents/findings/"], ["capture/findings", "capture/fates", "capture/"]],
+  [["tools/capture/incidents/findings/"], ["capture/findings", "capture/fates", "capture/"]],
   // The codecs and the conformance kit
-  [["wire/port_codecs.ts", "wire/message_check.ts"], ["wire/port_codecs", "wire/vectors"]],
+  [["codec/wire/port_codecs.ts", "codec/wire/message_check.ts"], [
+    "wire/port_codecs",
+    "wire/vectors",
+  ]],
   [
     [
-      ...["judge", "chance", "expect", "changes", "symptoms"].map((name) => `conform/${name}.ts`),
-      "wiring/conform",
+      ...["judge", "chance", "expect", "changes", "symptoms"].map((name) =>
+        `tools/conform/${name}.ts`
+      ),
+      "host/wiring/conform",
     ],
     ["conform/expect"],
   ],
-  [["conform/peer/cases/"], ["conform/cases", "conform/peer"]],
-  [["conform/client/cases/"], ["conform/cases", "conform/client"]],
-  [["conform/cases/"], ["conform/cases", "conform/set_up", "conform/conform", "conform/wrong"]],
-  [["conform/answers.ts", "conform/differences.ts"], ["conform/differences", "conform/proxy"]],
-  [["conform/blame.ts", "conform/operations.ts"], ["conform/set_up", "conform/applications"]],
-  [["conform/transcript.ts", "conform/client/missing.ts"], ["conform/transcript"]],
+  [["tools/conform/peer/cases/"], ["conform/cases", "conform/peer"]],
+  [["tools/conform/client/cases/"], ["conform/cases", "conform/client"]],
+  [["tools/conform/cases/"], [
+    "conform/cases",
+    "conform/set_up",
+    "conform/conform",
+    "conform/wrong",
+  ]],
+  [["tools/conform/answers.ts", "tools/conform/differences.ts"], [
+    "conform/differences",
+    "conform/proxy",
+  ]],
+  [["tools/conform/blame.ts", "tools/conform/operations.ts"], [
+    "conform/set_up",
+    "conform/applications",
+  ]],
+  [["tools/conform/transcript.ts", "tools/conform/client/missing.ts"], ["conform/transcript"]],
   [
-    ["conform/applications/findings.ts", "conform/applications/report.ts"],
+    ["tools/conform/applications/findings.ts", "tools/conform/applications/report.ts"],
     ["conform/applications"],
   ],
 ];
@@ -243,10 +288,13 @@ export const AREAS: readonly (readonly [sources: string[], tests: string[]])[] =
 const TESTED_ELSEWHERE: Readonly<Record<string, string>> = {
   wiring: "cli/",
   std: "codec/std",
+  records: "codec/",
   wireshark: "cli/cli_test",
 };
+/** The groups of lib/ whose directories have tests of their own name. */
+const GROUPS_OF_SUBJECTS = ["base", "codec", "server", "tools", "host"];
 /** Generated code, and a file of interfaces. */
-const NOT_DRAWN = ["records/", "web/built.ts", "ports.ts"];
+const NOT_DRAWN = ["codec/records/", "tools/web/built.ts", "ports.ts"];
 
 const STRYKER = "@stryker-mutator/instrumenter@9.6.1";
 const FOLDER = join(ROOT, ".cache", "stryker");
@@ -357,7 +405,10 @@ function draw(seed: number, count: number, files: readonly string[]): Drawn[] {
 
 /** The test with the name of the source comes first, unless the area gives it another place. */
 export function nearestTests(file: string): string[] {
-  const [folder] = file.split("/");
+  const [group, directory] = file.split("/");
+  const isSubject = (name: string): boolean =>
+    name in TESTED_ELSEWHERE || fs.existsSync(join(ROOT, "tests", name));
+  const folder = GROUPS_OF_SUBJECTS.includes(group) && isSubject(directory) ? directory : group;
   const tests = AREAS.find(([sources]) => sources.some((start) => file.startsWith(start)))?.[1] ??
     [TESTED_ELSEWHERE[folder] ?? `${folder}/`];
   const namesake = `${folder}/${basename(file, ".ts")}_test`;

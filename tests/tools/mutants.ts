@@ -41,7 +41,7 @@ const guestTells = (membership: string): Mutant["changes"] => [
   [
     "(QUESTION, 40)",
     "({ ...QUESTION, config: this.text }, this.text ? 44 : 40)",
-    "peer/guest/informant.ts",
+    "server/peer/guest/informant.ts",
   ],
 ];
 
@@ -49,13 +49,13 @@ const guestTells = (membership: string): Mutant["changes"] => [
 const EPOCH_DOES_NOT_WAIT = [
   "else commit.afterDurable(commit.appended, save);",
   "else save();",
-  "store/store.ts",
+  "server/store/store.ts",
 ] as const;
 
 export const MUTANTS: readonly Mutant[] = [
   {
     name: "a follower acknowledges before the flush",
-    file: "zab/learner/traffic.ts",
+    file: "server/zab/learner/traffic.ts",
     changes: [[
       "this.#oweAck(txn.header.zxid);\n    this.#effects.log(txn);",
       "this.#effects.log(txn);\n" +
@@ -64,7 +64,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: "a leader counts itself before the flush",
-    file: "zab/leader/traffic.ts",
+    file: "server/zab/leader/traffic.ts",
     changes: [[
       "effects.propose(txn, followers);",
       "effects.propose(txn, followers);\n" +
@@ -73,12 +73,12 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: "one acknowledgement is enough to commit",
-    file: "zab/leader/broadcast.ts",
+    file: "server/zab/leader/broadcast.ts",
     changes: [["!areEnough", "acks.length === 0"]],
   },
   {
     name: "a follower applies the newest proposal instead of the oldest",
-    file: "zab/learner/traffic.ts",
+    file: "server/zab/learner/traffic.ts",
     changes: [
       ["const txn = this.#pending.first();", "const txn = this.#pending.last();"],
       ["if (txn.header.zxid !== zxid) {", "if (txn.header.zxid < zxid) {"],
@@ -90,7 +90,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: "TRUNC leaves the log as it is",
-    file: "store/store.ts",
+    file: "server/store/store.ts",
     changes: [[
       "truncateTo(this.#ports.disk, dirs, to, this.#ports.note, () => this.#marker.lowerTo(to));",
       "",
@@ -98,12 +98,12 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: "a learner accepts an older epoch than it has accepted before",
-    file: "zab/leader/discovery.ts",
+    file: "server/zab/leader/discovery.ts",
     changes: [["if (proposed > accepted) return", "if (proposed !== accepted) return"]],
   },
   {
     name: "an epoch and its zxids are used twice",
-    file: "zab/leader/discovery.ts",
+    file: "server/zab/leader/discovery.ts",
     changes: [[
       "this.#next = acceptedEpoch + 1n",
       "this.#next = acceptedEpoch < 1n ? 1n : acceptedEpoch",
@@ -111,7 +111,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: "setWatches forgets a watch when a session moves",
-    file: "tree/rearm.ts",
+    file: "server/tree/rearm.ts",
     changes: [[
       "missed(EventType.NodeDataChanged, path, node);\n" +
       "    } else data.add(path, watcher, WatchMode.standard);",
@@ -120,12 +120,12 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: "setWatches does not send missed events",
-    file: "tree/rearm.ts",
+    file: "server/tree/rearm.ts",
     changes: [["tree.mzxidOf(node) > relativeZxid", "tree.mzxidOf(node) < 0n"]],
   },
   {
     name: "NEWLEADER is acknowledged before the synced txns are durable",
-    file: "zab/learner/learner.ts",
+    file: "server/zab/learner/learner.ts",
     changes: [
       ["if (this.#options.logs && this.#durable < this.#mustBeDurable) return;", ""],
       EPOCH_DOES_NOT_WAIT,
@@ -133,7 +133,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: "NEWLEADER is acknowledged without writing currentEpoch",
-    file: "zab/learner/learner.ts",
+    file: "server/zab/learner/learner.ts",
     changes: [[
       'this.#effects.push({ type: "save", file: "current", epoch: this.#epoch });',
       'this.#phase = "acked";\n    this.#send(bare(PacketType.ACK, zxidOf(this.#epoch, 0n)));',
@@ -141,7 +141,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: "a closeSession loses its list of ephemerals",
-    file: "tree/tree.ts",
+    file: "server/tree/tree.ts",
     changes: [
       [
         "for (const [index, path] of (paths ?? []).entries()) {",
@@ -152,12 +152,12 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: "transactions committed during a learner's sync are not kept for it",
-    file: "zab/leader/state.ts",
+    file: "server/zab/leader/state.ts",
     changes: [["backlog?.addTxn(txn, designated);", ";"]],
   },
   {
     name: "a new follower does not get the outstanding proposals",
-    file: "zab/leader/traffic.ts",
+    file: "server/zab/leader/traffic.ts",
     changes: [[
       "for (const { txn } of this.#broadcast.outstanding) {\n      this.#sendProposal(",
       "for (const { txn } of []) {\n      this.#sendProposal(",
@@ -165,7 +165,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: "a leader answers sync without asking its quorum",
-    file: "zab/leader/client_syncs.ts",
+    file: "server/zab/leader/client_syncs.ts",
     changes: [[
       "next.after > lastCommitted || next.round > this.#confirmed",
       "next.after > lastCommitted",
@@ -173,7 +173,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: "reads do not wait for the session's writes",
-    file: "server/intake.ts",
+    file: "server/requests/intake.ts",
     changes: [[
       "if (!conn.isWaiting) return void this.#answer(conn, request);",
       "if (request.err === null) return void this.#answer(conn, request);",
@@ -181,7 +181,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: "transactions logged by a role are missing in the next role's tree",
-    file: "peer/replica.ts",
+    file: "server/peer/replica.ts",
     changes: [[
       "  catchUpWithLog(logged: Iterable<Txn>): void {\n    if (this.#isStale) return;",
       "  catchUpWithLog(logged: Iterable<Txn>): void {\n    if (this !== null) return;",
@@ -189,12 +189,12 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: "a failed flush counts as successful",
-    file: "store/log/group_commit.ts",
+    file: "server/store/log/group_commit.ts",
     changes: [["if (fault !== null) this.fail(fault);", "void fault;"]],
   },
   {
     name: "the log files of one batch are flushed at the same time",
-    file: "store/log/writer.ts",
+    file: "server/store/log/writer.ts",
     changes: [[
       "if (this.#rolled.length === 0) return this.#commitSegment(last, out.view(), lastZxid, over);",
       "let left = this.#rolled.length + 1;\n" +
@@ -205,17 +205,17 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: "an ACK counts for the next proposal as well",
-    file: "zab/leader/broadcast.ts",
+    file: "server/zab/leader/broadcast.ts",
     changes: [["numberOf(to - oldest) + 1,", "Math.min(numberOf(to - oldest) + 2, this.size),"]],
   },
   {
     name: "COMMIT has the previous zxid",
-    file: "zab/leader/traffic.ts",
+    file: "server/zab/leader/traffic.ts",
     changes: [["{ first: zxid, count: 0 }", "{ first: zxid - 1n, count: 0 }"]],
   },
   {
     name: "a follower applies proposals before they are committed",
-    file: "zab/learner/traffic.ts",
+    file: "server/zab/learner/traffic.ts",
     changes: [
       [
         "this.#effects.log(txn);\n  }\n\n  commit(",
@@ -226,7 +226,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: "a flush counts for data that was written after it began",
-    file: "store/log/group_commit.ts",
+    file: "server/store/log/group_commit.ts",
     changes: [
       ["this.#durable = upTo;", "this.#durable = this.#appended;"],
       ["this.#handler.durable(upTo);", "this.#handler.durable(this.#appended);"],
@@ -234,7 +234,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: "TRUNC keeps one transaction too many",
-    file: "store/rewind.ts",
+    file: "server/store/rewind.ts",
     changes: [[
       "record !== null && record.zxid <= to; record",
       "record !== null && record.zxid <= to + 1n; record",
@@ -242,7 +242,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: "TRUNC removes one transaction too many",
-    file: "zab/serving/catch_up.ts",
+    file: "server/zab/serving/catch_up.ts",
     changes: [[
       '{ syncMode: "trunc", zxid: max, upTo: max }',
       '{ syncMode: "trunc", zxid: max - 1n, upTo: max }',
@@ -250,7 +250,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: "after TRUNC the tree is not read again",
-    file: "peer/roles/learner.ts",
+    file: "server/peer/roles/learner.ts",
     changes: [[
       "if (!this.#context.isStopped) this.#reload();",
       "this.#context.replica.tree.lastZxid = to;",
@@ -258,12 +258,12 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: "a SNAP leaves the older snapshots and logs in use",
-    file: "store/store.ts",
+    file: "server/store/store.ts",
     changes: [["for (const file of files) setAside(disk, file, by, taken.zxid);", ""]],
   },
   {
     name: "an interrupted SNAP leaves an empty tree",
-    file: "peer/roles/learner.ts",
+    file: "server/peer/roles/learner.ts",
     changes: [[
       "if (!replica.isStale || isStopped) return this.#context.ended(why);",
       "if (replica !== null) return this.#context.ended(why);",
@@ -271,12 +271,12 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: "a leader serves before a quorum has its history",
-    file: "zab/leader/leader.ts",
+    file: "server/zab/leader/leader.ts",
     changes: [["if (!this.#state.quorums.holds(this.#newLeaderAcks)) return;", ""]],
   },
   {
     name: "a leader counts its own history before it is on disk",
-    file: "zab/leader/leader.ts",
+    file: "server/zab/leader/leader.ts",
     changes: [
       ["if (this.#durable >= this.#state.options.lastZxid) {", "{"],
       EPOCH_DOES_NOT_WAIT,
@@ -284,26 +284,26 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: "an election compares only zxids, and a leader accepts learners that are ahead",
-    file: "zab/election/election.ts",
+    file: "server/zab/election/election.ts",
     changes: [
       ["if (a.peerEpoch !== b.peerEpoch) return a.peerEpoch > b.peerEpoch;", ""],
-      ['if (isAhead(history, this.#own)) return "ahead";', "", "zab/leader/discovery.ts"],
+      ['if (isAhead(history, this.#own)) return "ahead";', "", "server/zab/leader/discovery.ts"],
     ],
   },
   {
     name: "an election prefers the lower zxid, and a leader accepts learners that are ahead",
-    file: "zab/election/election.ts",
+    file: "server/zab/election/election.ts",
     changes: [
       [
         "if (a.zxid !== b.zxid) return a.zxid > b.zxid;",
         "if (a.zxid !== b.zxid) return a.zxid < b.zxid;",
       ],
-      ['if (isAhead(history, this.#own)) return "ahead";', "", "zab/leader/discovery.ts"],
+      ['if (isAhead(history, this.#own)) return "ahead";', "", "server/zab/leader/discovery.ts"],
     ],
   },
   {
     name: "an epoch is acknowledged before it is on disk",
-    file: "zab/learner/learner.ts",
+    file: "server/zab/learner/learner.ts",
     changes: [
       [
         'this.#effects.push({ type: "save", file: "accepted", epoch: this.#epoch });\n' +
@@ -320,12 +320,12 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: "the transactions of a DIFF are applied but not logged",
-    file: "zab/learner/learner.ts",
+    file: "server/zab/learner/learner.ts",
     changes: [["      this.#log(txn);\n      this.#apply(txn);", "      this.#apply(txn);"]],
   },
   {
     name: "a DIFF begins one transaction too late, and gaps are not detected",
-    file: "zab/serving/catch_up.ts",
+    file: "server/zab/serving/catch_up.ts",
     changes: [
       [
         "const txns = log.after(peer);\n  const first = txns[0]?.header.zxid;\n" +
@@ -337,13 +337,13 @@ export const MUTANTS: readonly Mutant[] = [
       [
         "    if (!mustFollow(this.last, zxid)) {",
         "    if (zxid <= this.last) {",
-        "zab/learner/history.ts",
+        "server/zab/learner/history.ts",
       ],
     ],
   },
   {
     name: "the committed log in memory loses every seventh transaction, and gaps are not detected",
-    file: "zab/serving/catch_up.ts",
+    file: "server/zab/serving/catch_up.ts",
     changes: [
       [
         "    if (max !== null && !mustFollow(max, zxid)) this.clear();",
@@ -353,13 +353,13 @@ export const MUTANTS: readonly Mutant[] = [
       [
         "    if (!mustFollow(this.last, zxid)) {",
         "    if (zxid <= this.last) {",
-        "zab/learner/history.ts",
+        "server/zab/learner/history.ts",
       ],
     ],
   },
   {
     name: "a deposed leader never notices",
-    file: "zab/leader/leader.ts",
+    file: "server/zab/leader/leader.ts",
     changes: [
       ["if (!hasLease && !mayRenew)", "if (false)"],
       ["!mayRenew && !this.#hasQuorum()", "false"],
@@ -369,12 +369,12 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: "a new leader does not take over sessions",
-    file: "peer/roles/leader.ts",
+    file: "server/peer/roles/leader.ts",
     changes: [["tracker.load(tree.sessions, this.#now().mono);", ""]],
   },
   {
     name: "a closed session leaves its ephemerals",
-    file: "tree/tree.ts",
+    file: "server/tree/tree.ts",
     changes: [
       [
         "for (const [index, path] of (paths ?? []).entries()) {",
@@ -385,7 +385,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: "the zxid in a snapshot's name is one too high",
-    file: "store/snapshot/writer.ts",
+    file: "server/store/snapshot/writer.ts",
     changes: [[
       "this.#path = join(dir, snapshotName(this.zxid, options.compression));",
       "this.#path = join(dir, snapshotName(this.zxid + 1n, options.compression));",
@@ -393,22 +393,22 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: "a purge removes the log that the oldest snapshot needs",
-    file: "store/retention.ts",
+    file: "server/store/retention.ts",
     changes: [["filesFrom(logs, oldest.zxid).map", "filesFrom(logs, oldest.zxid).slice(1).map"]],
   },
   {
     name: "the number of a sequential node counts only existing children",
-    file: "server/prepare_op.ts",
+    file: "server/requests/prepare_op.ts",
     changes: [["sequenceSuffix(parent.stat.cversion)", "sequenceSuffix(parent.childCount)"]],
   },
   {
     name: "a standard watch fires repeatedly",
-    file: "tree/watch_table.ts",
+    file: "server/tree/watch_table.ts",
     changes: [["this.#visit(entry, WatchMode.standard, ", "this.#visit(entry, 0, "]],
   },
   {
     name: "a torn record at the end of the log is accepted",
-    file: "store/log/reader.ts",
+    file: "server/store/log/reader.ts",
     changes: [
       [
         "checksumHigh !== 0 || adler32OfView(ADLER32_START, window.view, start, stop) !== checksum",
@@ -419,17 +419,17 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: "the counter of zxids exceeds its maximum",
-    file: "zab/leader/traffic.ts",
+    file: "server/zab/leader/traffic.ts",
     changes: [[" || this.isExhausted) {", ") {"]],
   },
   {
     name: "a member that has accepted a later epoch can never rejoin",
-    file: "zab/leader/leader.ts",
+    file: "server/zab/leader/leader.ts",
     changes: [["if (!isObserver && this.#isTooLateFor(sid, acceptedEpoch)) {", "if (sid < -1n) {"]],
   },
   {
     name: "transactions committed since the sync was planned are not sent after UPTODATE",
-    file: "zab/serving/learners.ts",
+    file: "server/zab/serving/learners.ts",
     changes: [[
       'if (!this.#sendBacklog(learner, learner.isObserver ? "observer" : "follower")) return;',
       "",
@@ -437,12 +437,12 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: "an observer applies transactions without logging them",
-    file: "zab/learner/traffic.ts",
+    file: "server/zab/learner/traffic.ts",
     changes: [["if (this.#options.logs) this.#effects.log(txn);", ""]],
   },
   {
     name: "trusted logs get no snapshot",
-    file: "peer/peer.ts",
+    file: "server/peer/peer.ts",
     changes: [[
       "if (recovered.snapshot === null && recovered.lastZxid > 0n) ",
       "if (recovered.lastZxid < -1n) ",
@@ -450,7 +450,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: "a leader refuses requests that add data after some time",
-    file: "server/prepare.ts",
+    file: "server/requests/prepare.ts",
     changes: [[
       "addsData(op) && this.#options.hasSpace?.() === false",
       "addsData(op) && (this.#options.hasSpace?.() === false || (this.nextZxid & 0xffffffffn) > 31n)",
@@ -458,7 +458,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: "data of a failed flush is flushed again at the next start instead of rewritten",
-    file: "store/mend.ts",
+    file: "server/store/mend.ts",
     changes: [[
       "disk.rewrite(path, Math.max(0, end - REWRITE_MAX), end);",
       "disk.truncate(path, Math.max(end, disk.size(path) ?? 0));",
@@ -466,7 +466,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: "after a failed effect, its role is neither running nor ended",
-    file: "peer/machine_loop.ts",
+    file: "server/peer/machine_loop.ts",
     changes: [
       [
         "      this.#handler.failed(error);\n" +
@@ -480,13 +480,13 @@ export const MUTANTS: readonly Mutant[] = [
         "    commit.afterDurable(upTo, () => {",
         "    for (let i = 0; i < 20; i++) this.#ports.disk.list(dirs.logs);\n" +
         "    commit.afterDurable(upTo, () => {",
-        "store/store.ts",
+        "server/store/store.ts",
       ],
     ],
   },
   {
     name: "a learner stops its server when it loses its leader",
-    file: "peer/roles/learner.ts",
+    file: "server/peer/roles/learner.ts",
     changes: [[
       "if (!replica.isStale || isStopped) return this.#context.ended(why);",
       'if (!replica.isStale) return this.#context.fatal(new Fault("LINK", why), 1);',
@@ -494,7 +494,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: "half of the groups count as a quorum",
-    file: "zab/quorums.ts",
+    file: "server/zab/quorums.ts",
     changes: [[
       "majorities > Math.floor(whole.size / 2)",
       "majorities >= Math.floor(whole.size / 2)",
@@ -502,7 +502,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: "a start does not replay transactions that a fuzzy snapshot may contain",
-    file: "store/survey.ts",
+    file: "server/store/survey.ts",
     changes: [[
       "const after = snapshot?.zxid ?? 0n;",
       "const after = snapshot?.reach ?? 0n;",
@@ -510,7 +510,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: "a leader omits deletions from the digest that it proposes",
-    file: "server/outstanding.ts",
+    file: "server/requests/outstanding.ts",
     changes: [
       ["before?.nodeDigest ?? 0", "0"],
       ["this.#sum.subtract(tree.digestOf(node));", ""],
@@ -518,7 +518,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: "a snapshot is read without the data of its ephemerals",
-    file: "tree/node_store.ts",
+    file: "server/tree/node_store.ts",
     changes: [[
       "const length = view.getInt32(dataAt);",
       "const length = view.getBigInt64(statAt + At.owner) === 0n ? view.getInt32(dataAt) : -1;",
@@ -526,39 +526,39 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: "TRUNC trusts the names of fuzzy snapshots",
-    file: "store/rewind.ts",
+    file: "server/store/rewind.ts",
     changes: [
       ["const isExact = reachOf(disk, file, to) <= to;", "const isExact = true;"],
       [
         'this.store.cancelSnapshot("the tree goes on with what may not be committed");',
         "",
-        "peer/replica.ts",
+        "server/peer/replica.ts",
       ],
     ],
   },
   {
     name: "a reconnected session does not wait for its earlier requests",
-    file: "server/handshake.ts",
+    file: "server/requests/handshake.ts",
     changes: [["this.#state.moves.holdRequests(conn);", ";"]],
   },
   {
     name: "a server continues to write for a session that has moved away",
-    file: "server/sessions.ts",
+    file: "server/requests/sessions.ts",
     changes: [["return session.owner === owner ? 0 : ErrorCode.SESSIONMOVED;", "return 0;"]],
   },
   {
     name: "a learner does not report active sessions to its leader",
-    file: "server/server.ts",
+    file: "server/requests/server.ts",
     changes: [["leases.report(spareMs);", "leases.report(spareMs).slice(0, 0);"]],
   },
   {
     name: "setWatches forgets a child watch",
-    file: "tree/rearm.ts",
+    file: "server/tree/rearm.ts",
     changes: [["} else child.add(path, watcher, WatchMode.standard);", "}"]],
   },
   {
     name: "setWatches does not report a node that was created in the meantime",
-    file: "tree/rearm.ts",
+    file: "server/tree/rearm.ts",
     changes: [[
       "missed(EventType.NodeCreated, path, node);",
       "continue;",
@@ -566,7 +566,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: "setWatches2 forgets persistent watches",
-    file: "tree/rearm.ts",
+    file: "server/tree/rearm.ts",
     changes: [
       ["data.add(path ?? NULL_PATH, watcher, WatchMode.persistent);", ""],
       ["data.add(path ?? NULL_PATH, watcher, WatchMode.recursive);", ""],
@@ -574,7 +574,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: "removeWatches succeeds but keeps the watch",
-    file: "tree/watches.ts",
+    file: "server/tree/watches.ts",
     changes: [
       ["return this.#removeBoth(path, watcher, WatchMode.persistent);", "return true;"],
       ["return this.data.remove(path, watcher, WatchMode.recursive);", "return true;"],
@@ -582,7 +582,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: "a multi ignores its version checks",
-    file: "server/prepare_op.ts",
+    file: "server/requests/prepare_op.ts",
     changes: [[
       "if (!isVersion(node.stat.version, version)) return ErrorCode.BADVERSION;\n" +
       '    return { kind: "check"',
@@ -591,53 +591,53 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: "the packets of a member do not end a turn",
-    file: "peer/peer.ts",
+    file: "server/peer/peer.ts",
     changes: [["this.#clock.afterEvent(this.#turn);", 'throw new Error("the turn does not end");']],
   },
   {
     name: "a link's send buffer is used again while its bytes are queued",
-    file: "peer/links/packet_link.ts",
+    file: "server/peer/links/packet_link.ts",
     changes: [["else out.renew();", "else out.reset();"]],
   },
   {
     name: "a Java voter gets a DIFF after an unfinished cut",
-    file: "zab/leader/unfinished_cuts.ts",
+    file: "server/zab/leader/unfinished_cuts.ts",
     changes: [["return !this.#cleared.has(sid);", "return false;"]],
   },
   {
     name: "a Java observer that an open reconfig promotes gets a DIFF",
-    file: "zab/serving/catch_up.ts",
+    file: "server/zab/serving/catch_up.ts",
     changes: [[" || input.mayDropDiff", ""]],
     isReconfig: true,
     hasJava: true,
   },
   {
     name: "a broken handshake costs a Java voter a snapshot, which may not outlast initLimit",
-    file: "zab/leader/leader.ts",
+    file: "server/zab/leader/leader.ts",
     changes: [
       ['if (this.#phase === "syncing" && this.#areSyncsEnough()) return;', ""],
-      [" || wasOurs", "", "zab/leader/unfinished_cuts.ts"],
+      [" || wasOurs", "", "server/zab/leader/unfinished_cuts.ts"],
     ],
     hasJava: true,
   },
   {
     name: "a purge removes logs that a learner still needs",
-    file: "store/retention.ts",
+    file: "server/store/retention.ts",
     changes: [["this.#plan(neededFrom, ", "this.#plan(null, "]],
   },
   {
     name: "a backlog is read from the log before it is durable",
-    file: "peer/links/log_stream.ts",
+    file: "server/peer/links/log_stream.ts",
     changes: [[" || this.#log.durable() < last", ""]],
   },
   {
     name: "the answer to a sync overtakes a learner's backlog",
-    file: "zab/leader/state.ts",
+    file: "server/zab/leader/state.ts",
     changes: [["else learner.backlog.addAnswer(packet);", "else this.send(link, packet);"]],
   },
   {
     name: "a reconfig needs only a quorum of the old membership",
-    file: "zab/changeover.ts",
+    file: "server/zab/changeover.ts",
     isReconfig: true,
     changes: [[
       "useQuorums(membership, change.membership)",
@@ -646,7 +646,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: "a reconfig needs only a quorum of the new membership",
-    file: "zab/changeover.ts",
+    file: "server/zab/changeover.ts",
     isReconfig: true,
     changes: [[
       "useQuorums(membership, change.membership)",
@@ -655,31 +655,31 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: "a reconfig is committed like any other transaction",
-    file: "wire/packets.ts",
+    file: "codec/wire/packets.ts",
     isReconfig: true,
     changes: [[": commitAndActivatePacket(zxid, designated);", ": bare(PacketType.COMMIT, zxid);"]],
   },
   {
     name: "a second reconfig is proposed before the first is committed",
-    file: "peer/memberships.ts",
+    file: "server/peer/memberships.ts",
     isReconfig: true,
     changes: [["if (this.#lastSeen !== null) return { err: ErrorCode.RECONFIGINPROGRESS };", ""]],
   },
   {
     name: "a server that was removed takes over an older membership in which it was a voter",
-    file: "peer/memberships.ts",
+    file: "server/peer/memberships.ts",
     isReconfig: true,
     changes: [["if (before !== null && this.isOutdated) this.seen(this.#logged.text);", ""]],
   },
   {
     name: "the only voter goes on listening at its old quorum port",
-    file: "peer/member.ts",
+    file: "server/peer/member.ts",
     isReconfig: true,
     changes: [['return hasMoved ? "a reconfig moved the leader" : null', "return null"]],
   },
   {
     name: "a guest takes the next id above those of its list",
-    file: "peer/guest/guest.ts",
+    file: "server/peer/guest/guest.ts",
     hasGuests: true,
     changes: [[
       "sid: GUEST_SID,",
@@ -688,71 +688,71 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: "a guest sends its list as a membership",
-    file: "peer/guest/search.ts",
+    file: "server/peer/guest/search.ts",
     hasGuests: true,
     changes: guestTells("this.#config.membership"),
   },
   {
     name: "a guest sends the membership that it has learned",
-    file: "peer/guest/search.ts",
+    file: "server/peer/guest/search.ts",
     hasGuests: true,
     isReconfig: true,
     changes: guestTells("this.#known"),
   },
   {
     name: "the verdict does not read the self-tests",
-    file: "admin/health.ts",
+    file: "server/admin/health.ts",
     changes: [["if (obstacle !== null) return no(", "if (false) return no("]],
     isVerdict: true,
   },
   {
     name: "the verdict trusts old results",
-    file: "remote/monitor.ts",
+    file: "tools/remote/monitor.ts",
     changes: [["isThorough ? 0 : RESULT_AGE_MS", "RESULT_AGE_MS"]],
     isVerdict: true,
   },
   {
     name: "nobody notices a flush that hangs",
-    file: "peer/self_test/hang.ts",
+    file: "server/peer/self_test/hang.ts",
     changes: [
       ["this.#looks + 1 : 0", "0 : 0"],
-      ["this.#testFrom(0,", "this.#testFrom(this.#dirs.length,", "peer/self_test/disk.ts"],
+      ["this.#testFrom(0,", "this.#testFrom(this.#dirs.length,", "server/peer/self_test/disk.ts"],
     ],
     isVerdict: true,
   },
   {
     name: "nobody tries a new file",
-    file: "peer/self_test/disk.ts",
+    file: "server/peer/self_test/disk.ts",
     changes: [["if (index === this.#dirs.length) return", "if (true) return"]],
     isVerdict: true,
   },
   {
     name: "nobody tries the election ports",
-    file: "peer/member.ts",
+    file: "server/peer/member.ts",
     changes: [["election: () => this.#electionAddresses(sid),", "election: () => [],"]],
     isVerdict: true,
   },
   {
     name: "nobody tries the quorum ports",
-    file: "peer/self_test/knock.ts",
+    file: "server/peer/self_test/knock.ts",
     changes: [["fault: isLost ? link : null", "fault: null"]],
     isVerdict: true,
   },
   {
     name: "a follower does not try its own quorum port",
-    file: "peer/member.ts",
+    file: "server/peer/member.ts",
     changes: [['if (this.roleName !== "following") return end(null);', "return end(null);"]],
     isVerdict: true,
   },
   {
     name: "the verdict forgets that any candidate may win",
-    file: "admin/prospects.ts",
+    file: "server/admin/prospects.ts",
     changes: [["keepsLeader && reasons.includes(null)", "reasons.includes(null)"]],
     isVerdict: true,
   },
   {
     name: "nobody tries the ports of Java members from outside",
-    file: "remote/monitor.ts",
+    file: "tools/remote/monitor.ts",
     changes: [["isThorough ? this.#membership : null", "null"]],
     isVerdict: true,
   },

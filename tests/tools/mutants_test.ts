@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { existsSync, mkdtempSync, readdirSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { it } from "node:test";
 import { lacking } from "../support/programs.ts";
 import {
@@ -40,21 +40,24 @@ it("a draw can be limited to some sources, and refuses a beginning that none has
     "cli/step_down.ts",
     "client/connection.ts",
   ]);
-  assert.throws(() => sourcesFrom(["tls/", "zab/chief/"]), /no source .* zab\/chief\//);
+  assert.throws(
+    () => sourcesFrom(["server/tls/", "server/zab/chief/"]),
+    /no source .* server\/zab\/chief\//,
+  );
 });
 
 it("every source is drawn without being listed, and has tests", () => {
   const sources = sourcesFrom([""]);
   const left = filesOf("lib", [""], ".ts").filter((file) => !sources.includes(file));
-  assert.deepEqual(left.filter((file) => !file.startsWith("records/")), [
+  assert.deepEqual(left.filter((file) => !file.startsWith("codec/records/")), [
     "ports.ts",
-    "web/built.ts",
+    "tools/web/built.ts",
   ]);
   // One file stands for its folder, because a row of AREAS only names other tests.
-  for (const file of new Map(sources.map((file) => [file.split("/")[0], file])).values()) {
-    assert.notDeepEqual(nearestTests(`${file.split("/")[0]}/new_file.ts`), [], file);
+  for (const directory of new Set(sources.map((file) => dirname(file)))) {
+    assert.notDeepEqual(nearestTests(`${directory}/new_file.ts`), [], directory);
   }
-  assert.deepEqual(nearestTests("zab/new_file.ts"), filesOf("tests", ["zab/"], "_test.ts"));
+  assert.deepEqual(nearestTests("server/zab/new_file.ts"), filesOf("tests", ["zab/"], "_test.ts"));
 });
 
 it("a draw since a commit takes the changed and the new files", { skip: lacking("git") }, (t) => {
@@ -84,7 +87,7 @@ it("a copy of the project has all that tests read, such as the README", (t) => {
 
 it("a source's own test runs first, unless its area has quicker ones before it", () => {
   assert.equal(nearestTests("client/watches.ts")[0], "client/watches_test.ts");
-  assert.deepEqual(nearestTests("peer/step_down.ts"), [
+  assert.deepEqual(nearestTests("server/peer/step_down.ts"), [
     "peer/hand_over_test.ts",
     "peer/step_down_test.ts",
   ]);

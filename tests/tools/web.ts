@@ -1,4 +1,4 @@
-// `deno task web`: generates lib/web/built.ts from lib/web/browser with esbuild. NAME.css, NAME.html
+// `deno task web`: generates lib/tools/web/built.ts from lib/tools/web/browser with esbuild. NAME.css, NAME.html
 // and NAME/main.ts become the strings NAME_CSS, NAME_HTML and NAME_JS. Needs `npm install`.
 
 import { execFileSync } from "node:child_process";
@@ -9,8 +9,8 @@ import process from "node:process";
 import { fileURLToPath } from "node:url";
 
 const ROOT = fileURLToPath(new URL("../../", import.meta.url));
-const SOURCES = "lib/web/browser/";
-export const BUILT = `${ROOT}lib/web/built.ts`;
+const SOURCES = "lib/tools/web/browser/";
+export const BUILT = `${ROOT}lib/tools/web/built.ts`;
 
 const files = readdirSync(ROOT + SOURCES, { recursive: true }).map(String)
   .filter((name) => /\.(ts|css|html)$/.test(name)).sort();

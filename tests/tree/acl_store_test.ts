@@ -3,9 +3,9 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { isFault } from "../../lib/base/errors.ts";
-import type { ACL } from "../../lib/records/data.ts";
-import { AclStore } from "../../lib/tree/acl_store.ts";
-import { TreeLoader } from "../../lib/tree/loader.ts";
+import type { ACL } from "../../lib/codec/records/data.ts";
+import { AclStore } from "../../lib/server/tree/acl_store.ts";
+import { TreeLoader } from "../../lib/server/tree/loader.ts";
 import {
   acl,
   createPart,

@@ -2,8 +2,8 @@
 
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import { Output } from "../../lib/codec/output.ts";
-import { ErrorCode, OpCode } from "../../lib/txn/opcodes.ts";
+import { Output } from "../../lib/codec/bytes/output.ts";
+import { ErrorCode, OpCode } from "../../lib/codec/txn/opcodes.ts";
 import {
   acl,
   bytes,

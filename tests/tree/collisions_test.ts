@@ -4,8 +4,8 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { crc32, CRC32_START } from "../../lib/base/crc32.ts";
-import { NodeStore } from "../../lib/tree/node_store.ts";
-import { DISTANCE_MAX, PathIndex, SAME_MAX } from "../../lib/tree/path_index.ts";
+import { NodeStore } from "../../lib/server/tree/node_store.ts";
+import { DISTANCE_MAX, PathIndex, SAME_MAX } from "../../lib/server/tree/path_index.ts";
 import { collidingNames, sumFor } from "./colliding.ts";
 import { ZERO_STAT } from "../support/data/stats.ts";
 import { seeded } from "../support/data/tree_txns.ts";

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { it } from "node:test";
 import { crc32 } from "../../lib/base/crc32.ts";
-import { dataSum, LONG_DATA } from "../../lib/tree/data_sum.ts";
+import { dataSum, LONG_DATA } from "../../lib/server/tree/data_sum.ts";
 
 it("the checksum of data is the same for every length, offset and sign", () => {
   const bytes = Uint8Array.from({ length: 70_003 }, (_, i) => i * i >> 3);

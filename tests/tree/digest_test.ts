@@ -2,12 +2,12 @@
 
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import type { StatPersisted } from "../../lib/records/data.ts";
-import { contentSum, DigestSum, finishDigest, nodeDigest } from "../../lib/tree/digest.ts";
-import type { DigestCheck } from "../../lib/tree/digest_check.ts";
-import { TreeLoader } from "../../lib/tree/loader.ts";
-import { Tree } from "../../lib/tree/tree.ts";
-import { makeTxn } from "../../lib/txn/txn.ts";
+import type { StatPersisted } from "../../lib/codec/records/data.ts";
+import { contentSum, DigestSum, finishDigest, nodeDigest } from "../../lib/server/tree/digest.ts";
+import type { DigestCheck } from "../../lib/server/tree/digest_check.ts";
+import { TreeLoader } from "../../lib/server/tree/loader.ts";
+import { Tree } from "../../lib/server/tree/tree.ts";
+import { makeTxn } from "../../lib/codec/txn/txn.ts";
 import { ZERO_STAT } from "../support/data/stats.ts";
 import { bytes, createPart, Script, treeOptions } from "../support/data/tree_txns.ts";
 

@@ -5,9 +5,9 @@ import assert from "node:assert/strict";
 import { Buffer } from "node:buffer";
 import { it } from "node:test";
 import { MIB } from "../../lib/base/memory.ts";
-import { NodeStore } from "../../lib/tree/node_store.ts";
-import { ROOT } from "../../lib/tree/nodes.ts";
-import { PathWatches } from "../../lib/tree/path_watches.ts";
+import { NodeStore } from "../../lib/server/tree/node_store.ts";
+import { ROOT } from "../../lib/server/tree/nodes.ts";
+import { PathWatches } from "../../lib/server/tree/path_watches.ts";
 import { Seeded } from "../support/generate.ts";
 
 /** Empty pages, the last page of each size, and the gaps of two rounds. */

@@ -2,12 +2,12 @@
 
 import assert from "node:assert/strict";
 import { it } from "node:test";
-import { Output } from "../../lib/codec/output.ts";
-import { writeStatPersisted } from "../../lib/records/data.ts";
-import { HIGH_COUNTERS_MAX } from "../../lib/tree/high_counters.ts";
-import { TreeLoader } from "../../lib/tree/loader.ts";
-import { freshStat } from "../../lib/tree/tree.ts";
-import { OpCode } from "../../lib/txn/opcodes.ts";
+import { Output } from "../../lib/codec/bytes/output.ts";
+import { writeStatPersisted } from "../../lib/codec/records/data.ts";
+import { HIGH_COUNTERS_MAX } from "../../lib/server/tree/high_counters.ts";
+import { TreeLoader } from "../../lib/server/tree/loader.ts";
+import { freshStat } from "../../lib/server/tree/tree.ts";
+import { OpCode } from "../../lib/codec/txn/opcodes.ts";
 import {
   createPart,
   deletePart,

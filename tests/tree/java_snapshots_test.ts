@@ -4,12 +4,12 @@
 
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import type { StatPersisted } from "../../lib/records/data.ts";
-import { TreeLoader } from "../../lib/tree/loader.ts";
-import { Tree } from "../../lib/tree/tree.ts";
-import { PacketType } from "../../lib/txn/opcodes.ts";
-import { decodeTxn, type Txn } from "../../lib/txn/txn.ts";
-import { PacketReader, type SnapshotPart } from "../../lib/wire/learner.ts";
+import type { StatPersisted } from "../../lib/codec/records/data.ts";
+import { TreeLoader } from "../../lib/server/tree/loader.ts";
+import { Tree } from "../../lib/server/tree/tree.ts";
+import { PacketType } from "../../lib/codec/txn/opcodes.ts";
+import { decodeTxn, type Txn } from "../../lib/codec/txn/txn.ts";
+import { PacketReader, type SnapshotPart } from "../../lib/codec/wire/learner.ts";
 import { capturedVersions, joined, loadCapture } from "../support/captures/recorded.ts";
 import { stateOf, treeOptions } from "../support/data/tree_txns.ts";
 

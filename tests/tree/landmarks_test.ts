@@ -3,7 +3,7 @@
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { Landmarks } from "../../lib/tree/landmarks.ts";
+import { Landmarks } from "../../lib/server/tree/landmarks.ts";
 import { createPart, deletePart, Script, setDataPart } from "../support/data/tree_txns.ts";
 
 describe("the newest change of a tree", () => {

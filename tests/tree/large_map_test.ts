@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { it } from "node:test";
-import { LargeMap } from "../../lib/tree/large_map.ts";
+import { LargeMap } from "../../lib/server/tree/large_map.ts";
 import { seeded } from "../support/data/tree_txns.ts";
 
 for (const keyOf of [Number, String]) {

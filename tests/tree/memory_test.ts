@@ -3,8 +3,8 @@
 
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import { Slab } from "../../lib/tree/slab.ts";
-import { Tree } from "../../lib/tree/tree.ts";
+import { Slab } from "../../lib/server/tree/slab.ts";
+import { Tree } from "../../lib/server/tree/tree.ts";
 import { createPart, deletePart, seeded, treeOptions, txnOf } from "../support/data/tree_txns.ts";
 
 describe("a slab", () => {

@@ -8,9 +8,9 @@
 
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import { Output } from "../../lib/codec/output.ts";
-import { Tree } from "../../lib/tree/tree.ts";
-import type { Txn } from "../../lib/txn/txn.ts";
+import { Output } from "../../lib/codec/bytes/output.ts";
+import { Tree } from "../../lib/server/tree/tree.ts";
+import type { Txn } from "../../lib/codec/txn/txn.ts";
 import { Model, TxnSource } from "./tree_model.ts";
 import {
   dumpWhole,

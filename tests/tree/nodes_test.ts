@@ -2,9 +2,9 @@
 
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import { Output } from "../../lib/codec/output.ts";
-import { ErrorCode, OpCode } from "../../lib/txn/opcodes.ts";
-import { Tree } from "../../lib/tree/tree.ts";
+import { Output } from "../../lib/codec/bytes/output.ts";
+import { ErrorCode, OpCode } from "../../lib/codec/txn/opcodes.ts";
+import { Tree } from "../../lib/server/tree/tree.ts";
 import {
   acl,
   bytes,

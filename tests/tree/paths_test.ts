@@ -8,7 +8,7 @@ import {
   sequenceSuffix,
   validatePartialPath,
   validatePath,
-} from "../../lib/tree/paths.ts";
+} from "../../lib/server/tree/paths.ts";
 
 describe("a valid path", () => {
   const good = [

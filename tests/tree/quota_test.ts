@@ -3,8 +3,8 @@
 
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import { QuotaText } from "../../lib/tree/quota_text.ts";
-import type { TreeOptions } from "../../lib/tree/tree.ts";
+import { QuotaText } from "../../lib/server/tree/quota_text.ts";
+import type { TreeOptions } from "../../lib/server/tree/tree.ts";
 import { isBrisk } from "../support/brisk.ts";
 import {
   bytes,

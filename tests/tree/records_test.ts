@@ -3,11 +3,11 @@
 
 import assert from "node:assert/strict";
 import { it } from "node:test";
-import { Input } from "../../lib/codec/input.ts";
-import { Output } from "../../lib/codec/output.ts";
-import { readStat, readStatPersisted, writeStatPersisted } from "../../lib/records/data.ts";
-import { contentSum, finishDigest } from "../../lib/tree/digest.ts";
-import { NodeStore } from "../../lib/tree/node_store.ts";
+import { Input } from "../../lib/codec/bytes/input.ts";
+import { Output } from "../../lib/codec/bytes/output.ts";
+import { readStat, readStatPersisted, writeStatPersisted } from "../../lib/codec/records/data.ts";
+import { contentSum, finishDigest } from "../../lib/server/tree/digest.ts";
+import { NodeStore } from "../../lib/server/tree/node_store.ts";
 import { ZERO_STAT } from "../support/data/stats.ts";
 import { seeded } from "../support/data/tree_txns.ts";
 

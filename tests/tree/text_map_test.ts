@@ -2,10 +2,10 @@
 
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
-import { AclStore, OPEN_ACL_ID } from "../../lib/tree/acl_store.ts";
-import { Collisions } from "../../lib/tree/collisions.ts";
-import { TextMap } from "../../lib/tree/text_map.ts";
-import { type Watcher, Watches } from "../../lib/tree/watches.ts";
+import { AclStore, OPEN_ACL_ID } from "../../lib/server/tree/acl_store.ts";
+import { Collisions } from "../../lib/server/tree/collisions.ts";
+import { TextMap } from "../../lib/server/tree/text_map.ts";
+import { type Watcher, Watches } from "../../lib/server/tree/watches.ts";
 import { isBrisk } from "../support/brisk.ts";
 import { acl, seeded } from "../support/data/tree_txns.ts";
 

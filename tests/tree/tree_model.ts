@@ -3,9 +3,9 @@
 
 import { Buffer } from "node:buffer";
 import zlib from "node:zlib";
-import type { ACL, StatPersisted } from "../../lib/records/data.ts";
-import { ErrorCode, OpCode } from "../../lib/txn/opcodes.ts";
-import type { Txn, TxnBody, TxnPart } from "../../lib/txn/txn.ts";
+import type { ACL, StatPersisted } from "../../lib/codec/records/data.ts";
+import { ErrorCode, OpCode } from "../../lib/codec/txn/opcodes.ts";
+import type { Txn, TxnBody, TxnPart } from "../../lib/codec/txn/txn.ts";
 import {
   acl,
   checkPart,

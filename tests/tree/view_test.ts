@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { it } from "node:test";
-import { Output } from "../../lib/codec/output.ts";
+import { Output } from "../../lib/codec/bytes/output.ts";
 import { Script } from "../support/data/tree_txns.ts";
 
 it("the guess of a list is enough if its first or its last name is the longest", () => {

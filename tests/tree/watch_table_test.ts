@@ -3,8 +3,8 @@
 import assert from "node:assert/strict";
 import { it } from "node:test";
 import { SimRandom } from "../../lib/sim/world.ts";
-import { PathWatches, SLOTS_MAX } from "../../lib/tree/path_watches.ts";
-import { EventType, WatchMode, WatchTable } from "../../lib/tree/watch_table.ts";
+import { PathWatches, SLOTS_MAX } from "../../lib/server/tree/path_watches.ts";
+import { EventType, WatchMode, WatchTable } from "../../lib/server/tree/watch_table.ts";
 import { collidingNames } from "./colliding.ts";
 
 const newWatcher = (heard = []) => {

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { World } from "../support/data/tree_watchers.ts";
 import { describe, test } from "node:test";
-import type { ACL } from "../../lib/records/data.ts";
+import type { ACL } from "../../lib/codec/records/data.ts";
 import { isBrisk } from "../support/brisk.ts";
 import {
   acl,

@@ -4,16 +4,16 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { Fault } from "../../lib/base/errors.ts";
-import type { ACL } from "../../lib/records/data.ts";
-import type { TxnDigest, TxnHeader } from "../../lib/records/txn.ts";
-import { MOVE_XID, OpCode, txnNameOf } from "../../lib/txn/opcodes.ts";
+import type { ACL } from "../../lib/codec/records/data.ts";
+import type { TxnDigest, TxnHeader } from "../../lib/codec/records/txn.ts";
+import { MOVE_XID, OpCode, txnNameOf } from "../../lib/codec/txn/opcodes.ts";
 import {
   decodeTxn,
   isRefusedMulti,
   makeTxn,
   type TxnBody,
   type TxnPart,
-} from "../../lib/txn/txn.ts";
+} from "../../lib/codec/txn/txn.ts";
 import { fromHex, toHex } from "../support/golden.ts";
 
 const acl: ACL[] = [{ perms: 31, id: { scheme: "world", id: "anyone" } }];

@@ -4,7 +4,7 @@ import { pipelined } from "../../lib/client/async/pipeline.ts";
 import { part, type ZkClient } from "../../lib/client/client.ts";
 import { levelsOf } from "../../lib/client/subtree.ts";
 import { digestAcl, READ_ACL } from "../../lib/client/values.ts";
-import { sequenceSuffix } from "../../lib/tree/paths.ts";
+import { sequenceSuffix } from "../../lib/server/tree/paths.ts";
 
 export const TOP = "/prod/billing";
 export const OWNER = "owner:secret";

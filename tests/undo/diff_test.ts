@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { pairsOf, savedSide } from "../../lib/undo/diff.ts";
+import { pairsOf, savedSide } from "../../lib/tools/undo/diff.ts";
 import { acl, bytes, OPEN, Script } from "../support/data/tree_txns.ts";
 
 const PLAIN = { data: bytes(""), acl: OPEN, kind: "persistent", owner: 0n };

@@ -3,9 +3,9 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { parentPath } from "../../lib/client/values.ts";
-import { nameOf } from "../../lib/tree/paths.ts";
-import { extrasOf, readLive, strayHolds } from "../../lib/undo/live.ts";
-import { liveSide } from "../../lib/undo/live_side.ts";
+import { nameOf } from "../../lib/server/tree/paths.ts";
+import { extrasOf, readLive, strayHolds } from "../../lib/tools/undo/live.ts";
+import { liveSide } from "../../lib/tools/undo/live_side.ts";
 import { acl, bytes, OPEN } from "../support/data/tree_txns.ts";
 import { PRIVATE } from "./accident.ts";
 import { ABOVE, fault, refuse, SAME, sceneOf } from "./znodes.ts";

@@ -4,8 +4,8 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { ZkError } from "../../lib/client/errors.ts";
-import { ErrorCode } from "../../lib/txn/opcodes.ts";
-import { compareTarget } from "../../lib/undo/origin.ts";
+import { ErrorCode } from "../../lib/codec/txn/opcodes.ts";
+import { compareTarget } from "../../lib/tools/undo/origin.ts";
 import { treeAfter } from "../support/data/store_open.ts";
 import { createPart, txnOf } from "../support/data/tree_txns.ts";
 

@@ -3,8 +3,8 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { inspect } from "node:util";
-import { differencesOf, verdictOf } from "../../lib/undo/outcome.ts";
-import { differenceLines } from "../../lib/undo/words.ts";
+import { differencesOf, verdictOf } from "../../lib/tools/undo/outcome.ts";
+import { differenceLines } from "../../lib/tools/undo/words.ts";
 import { PRIVATE } from "./accident.ts";
 import { ABOVE, CONTAINER, ITEM, sceneOf, TTL } from "./znodes.ts";
 

@@ -2,10 +2,10 @@
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { Perm } from "../../lib/auth/acl.ts";
+import { Perm } from "../../lib/server/auth/acl.ts";
 import { digestAcl } from "../../lib/client/values.ts";
-import { checkSupport } from "../../lib/undo/rehearsal.ts";
-import { planLines } from "../../lib/undo/words.ts";
+import { checkSupport } from "../../lib/tools/undo/rehearsal.ts";
+import { planLines } from "../../lib/tools/undo/words.ts";
 import { simulated } from "../client/sim_clients.ts";
 import { acl, bytes, OPEN } from "../support/data/tree_txns.ts";
 import { PRIVATE } from "./accident.ts";

@@ -4,9 +4,9 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { ZkError } from "../../lib/client/errors.ts";
 import { OPEN_ACL } from "../../lib/client/values.ts";
-import { ErrorCode } from "../../lib/txn/opcodes.ts";
-import { holdAcl } from "../../lib/undo/hold.ts";
-import { verdictOf } from "../../lib/undo/outcome.ts";
+import { ErrorCode } from "../../lib/codec/txn/opcodes.ts";
+import { holdAcl } from "../../lib/tools/undo/hold.ts";
+import { verdictOf } from "../../lib/tools/undo/outcome.ts";
 import { simulated } from "../client/sim_clients.ts";
 import { runUndo, savedIn, undoWith } from "./undo_seeds.ts";
 

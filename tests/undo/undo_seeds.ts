@@ -4,10 +4,10 @@
 import { isDeepStrictEqual } from "node:util";
 import { isZkError, PASSING_ERRORS } from "../../lib/client/errors.ts";
 import { digestAcl, OPEN_ACL, textOf } from "../../lib/client/values.ts";
-import { ErrorCode } from "../../lib/txn/opcodes.ts";
-import { verdictOf } from "../../lib/undo/outcome.ts";
-import { subtreeOf } from "../../lib/undo/saved.ts";
-import { undo } from "../../lib/undo/undo.ts";
+import { ErrorCode } from "../../lib/codec/txn/opcodes.ts";
+import { verdictOf } from "../../lib/tools/undo/outcome.ts";
+import { subtreeOf } from "../../lib/tools/undo/saved.ts";
+import { undo } from "../../lib/tools/undo/undo.ts";
 import { SimClients } from "../client/sim_clients.ts";
 
 export const OWNER = "owner:secret";

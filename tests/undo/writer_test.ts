@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { Writer } from "../../lib/undo/writer.ts";
+import { Writer } from "../../lib/tools/undo/writer.ts";
 import { acl, OPEN } from "../support/data/tree_txns.ts";
 import { PRIVATE } from "./accident.ts";
 import { ABOVE, ITEM, refuse, sceneOf } from "./znodes.ts";

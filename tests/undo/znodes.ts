@@ -2,9 +2,9 @@
 
 import { ZkError } from "../../lib/client/errors.ts";
 import { OPEN_ACL, parentPath } from "../../lib/client/values.ts";
-import { ErrorCode } from "../../lib/txn/opcodes.ts";
-import { planOf } from "../../lib/undo/plan.ts";
-import { newSaved } from "../../lib/undo/saved.ts";
+import { ErrorCode } from "../../lib/codec/txn/opcodes.ts";
+import { planOf } from "../../lib/tools/undo/plan.ts";
+import { newSaved } from "../../lib/tools/undo/saved.ts";
 
 export const ITEM = "/a/0000000000";
 export const ABOVE = { isAbove: true };

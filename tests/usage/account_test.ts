@@ -2,14 +2,14 @@
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { ErrorCode, OpCode } from "../../lib/txn/opcodes.ts";
-import { Account, type Use, WHOLE } from "../../lib/usage/account.ts";
-import { noCounts } from "../../lib/usage/counts.ts";
-import { clientName, foldedPath, widerPath } from "../../lib/usage/names.ts";
-import { samplingError, sumOfReports } from "../../lib/usage/report.ts";
-import { Sampler } from "../../lib/usage/sampler.ts";
-import { usageLines, usageSummary } from "../../lib/usage/tables.ts";
-import { readable } from "../../lib/text/safe.ts";
+import { ErrorCode, OpCode } from "../../lib/codec/txn/opcodes.ts";
+import { Account, type Use, WHOLE } from "../../lib/server/usage/account.ts";
+import { noCounts } from "../../lib/server/usage/counts.ts";
+import { clientName, foldedPath, widerPath } from "../../lib/server/usage/names.ts";
+import { samplingError, sumOfReports } from "../../lib/server/usage/report.ts";
+import { Sampler } from "../../lib/server/usage/sampler.ts";
+import { usageLines, usageSummary } from "../../lib/server/usage/tables.ts";
+import { readable } from "../../lib/base/text/safe.ts";
 import { Seeded } from "../support/generate.ts";
 
 const use = (client: string, path: string, more: Partial<Use> = {}): Use => ({

@@ -2,12 +2,12 @@
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { fieldsOf, jsonText } from "../../lib/admin/json.ts";
-import { readUsagePage } from "../../lib/admin/usage_page.ts";
-import { Activity } from "../../lib/observe/activity.ts";
-import { frameOf } from "../../lib/observe/top_screen.ts";
-import { stateLines } from "../../lib/usage/state/lines.ts";
-import { TreeState } from "../../lib/usage/state/tree_state.ts";
+import { fieldsOf, jsonText } from "../../lib/server/admin/json.ts";
+import { readUsagePage } from "../../lib/server/admin/usage_page.ts";
+import { Activity } from "../../lib/tools/observe/activity.ts";
+import { frameOf } from "../../lib/tools/observe/top_screen.ts";
+import { stateLines } from "../../lib/server/usage/state/lines.ts";
+import { TreeState } from "../../lib/server/usage/state/tree_state.ts";
 import { textLog } from "../manual/text_log.ts";
 import { createPart, deletePart, txnOf } from "../support/data/tree_txns.ts";
 import { FakeServer } from "../support/fakes/server.ts";

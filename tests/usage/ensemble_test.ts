@@ -2,9 +2,9 @@
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { gapsOf, summaryOf, tablesOf, titleOf } from "../../lib/usage/ensemble.ts";
-import { sumOfReports } from "../../lib/usage/report.ts";
-import { usageSummary } from "../../lib/usage/tables.ts";
+import { gapsOf, summaryOf, tablesOf, titleOf } from "../../lib/server/usage/ensemble.ts";
+import { sumOfReports } from "../../lib/server/usage/report.ts";
+import { usageSummary } from "../../lib/server/usage/tables.ts";
 
 const MEMBERS = {
   Z: { source: "account", isJava: false, trouble: null, dataWatches: null },

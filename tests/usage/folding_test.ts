@@ -2,8 +2,8 @@
 
 import assert from "node:assert/strict";
 import { it } from "node:test";
-import { foldedNames } from "../../lib/usage/folding.ts";
-import { widerPath } from "../../lib/usage/names.ts";
+import { foldedNames } from "../../lib/server/usage/folding.ts";
+import { widerPath } from "../../lib/server/usage/names.ts";
 import { Seeded } from "../support/generate.ts";
 
 const many = (count, nameOf) => Array.from({ length: count }, (_, i) => nameOf(i));

@@ -2,9 +2,9 @@
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { noCounts } from "../../lib/usage/counts.ts";
-import { Ledger } from "../../lib/usage/ledger.ts";
-import { widerPath } from "../../lib/usage/names.ts";
+import { noCounts } from "../../lib/server/usage/counts.ts";
+import { Ledger } from "../../lib/server/usage/ledger.ts";
+import { widerPath } from "../../lib/server/usage/names.ts";
 
 const costing = (cost, more = {}) => ({ ...noCounts(), cost, ...more });
 const costs = ({ entries }) => entries.map(({ name, recent }) => `${name} ${recent.cost}`).join();

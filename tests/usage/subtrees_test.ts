@@ -2,9 +2,9 @@
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { OpCode } from "../../lib/txn/opcodes.ts";
-import { Account, WHOLE } from "../../lib/usage/account.ts";
-import { usageTables } from "../../lib/usage/tables.ts";
+import { OpCode } from "../../lib/codec/txn/opcodes.ts";
+import { Account, WHOLE } from "../../lib/server/usage/account.ts";
+import { usageTables } from "../../lib/server/usage/tables.ts";
 import { seeded } from "../capture/capture_build.ts";
 
 const SMALL = { err: 0, requestBytes: 0, replyBytes: 0, ms: 0, setsWatch: false };

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { describe, it } from "node:test";
-import { htmlPage } from "../../lib/web/page.ts";
+import { htmlPage } from "../../lib/tools/web/page.ts";
 import { BUILT, firstLine } from "../tools/web.ts";
 
 describe("a page", () => {

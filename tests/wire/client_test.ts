@@ -4,11 +4,11 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { Fault } from "../../lib/base/errors.ts";
-import { Input } from "../../lib/codec/input.ts";
-import { Output } from "../../lib/codec/output.ts";
-import { OpCode, opName } from "../../lib/txn/opcodes.ts";
-import * as bodies from "../../lib/wire/bodies.ts";
-import * as client from "../../lib/wire/client.ts";
+import { Input } from "../../lib/codec/bytes/input.ts";
+import { Output } from "../../lib/codec/bytes/output.ts";
+import { OpCode, opName } from "../../lib/codec/txn/opcodes.ts";
+import * as bodies from "../../lib/codec/wire/bodies.ts";
+import * as client from "../../lib/codec/wire/client.ts";
 import { generate, Seeded } from "../support/generate.ts";
 import { fromHex, toHex } from "../support/golden.ts";
 

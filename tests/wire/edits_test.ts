@@ -4,7 +4,7 @@
 import assert from "node:assert/strict";
 import { Buffer } from "node:buffer";
 import { describe, it } from "node:test";
-import { PAYLOAD_FORMS } from "../../lib/wire/forms.ts";
+import { PAYLOAD_FORMS } from "../../lib/codec/wire/forms.ts";
 import { decodeTxn, encodeMessage, makeTxn, quorumCodec } from "../../mod.ts";
 import { Seeded } from "../support/generate.ts";
 import { bytesOf, codecFor, vectors } from "./vectors.ts";

@@ -4,9 +4,9 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { Fault } from "../../lib/base/errors.ts";
-import { Output } from "../../lib/codec/output.ts";
-import type { Notification } from "../../lib/records/election.ts";
-import * as election from "../../lib/wire/election.ts";
+import { Output } from "../../lib/codec/bytes/output.ts";
+import type { Notification } from "../../lib/codec/records/election.ts";
+import * as election from "../../lib/codec/wire/election.ts";
 import { fromHex, toHex } from "../support/golden.ts";
 
 const isFault = (code: string, text = "") => (error: unknown) =>

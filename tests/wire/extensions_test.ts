@@ -4,36 +4,41 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { describe, it } from "node:test";
-import { exchangeBytes } from "../../lib/admin/exchange.ts";
-import { lostLine, lostMarksIn } from "../../lib/admin/lost_history.ts";
-import { adminPortIn, adminPortLine, outlookIn, outlookLine } from "../../lib/admin/outlook.ts";
-import { outlookRequest } from "../../lib/admin/outlook_request.ts";
-import { processLine, processMarkIn } from "../../lib/admin/process_mark.ts";
-import { treeLine, treeMarkIn } from "../../lib/admin/tree_mark.ts";
-import { Input } from "../../lib/codec/input.ts";
-import { Output } from "../../lib/codec/output.ts";
-import { drawGuestId, isGuestId } from "../../lib/peer/guest/ids.ts";
-import { Informant } from "../../lib/peer/guest/informant.ts";
-import { knockAtElectionPort } from "../../lib/peer/self_test/knock.ts";
-import { readQuorumPacket, writeQuorumPacket } from "../../lib/records/quorum.ts";
-import { readFacts } from "../../lib/remote/facts.ts";
-import { wordOf } from "../../lib/server/words.ts";
+import { exchangeBytes } from "../../lib/server/admin/exchange.ts";
+import { lostLine, lostMarksIn } from "../../lib/server/admin/lost_history.ts";
+import {
+  adminPortIn,
+  adminPortLine,
+  outlookIn,
+  outlookLine,
+} from "../../lib/server/admin/outlook.ts";
+import { outlookRequest } from "../../lib/server/admin/outlook_request.ts";
+import { processLine, processMarkIn } from "../../lib/server/admin/process_mark.ts";
+import { treeLine, treeMarkIn } from "../../lib/server/admin/tree_mark.ts";
+import { Input } from "../../lib/codec/bytes/input.ts";
+import { Output } from "../../lib/codec/bytes/output.ts";
+import { drawGuestId, isGuestId } from "../../lib/server/peer/guest/ids.ts";
+import { Informant } from "../../lib/server/peer/guest/informant.ts";
+import { knockAtElectionPort } from "../../lib/server/peer/self_test/knock.ts";
+import { readQuorumPacket, writeQuorumPacket } from "../../lib/codec/records/quorum.ts";
+import { readFacts } from "../../lib/tools/remote/facts.ts";
+import { wordOf } from "../../lib/server/requests/words.ts";
 import { CLIENT_PORT, ELECTION_PORT } from "../../lib/sim/cluster.ts";
-import { REFUSAL } from "../../lib/server/request.ts";
+import { REFUSAL } from "../../lib/server/requests/request.ts";
 import { SimNetwork } from "../../lib/sim/network.ts";
 import { SimClock } from "../../lib/sim/world.ts";
-import { PacketType } from "../../lib/txn/opcodes.ts";
-import { isMove } from "../../lib/txn/txn.ts";
-import { clientPortsIn, clientPortsLine } from "../../lib/wire/client_ports.ts";
-import { notificationFrame, readNotification } from "../../lib/wire/election.ts";
-import { FrameSplitter } from "../../lib/wire/frames.ts";
-import * as packets from "../../lib/wire/packets.ts";
-import * as payloads from "../../lib/wire/payloads.ts";
-import { keptIn } from "../../lib/zab/election/abstention.ts";
-import { Election, isQuestion } from "../../lib/zab/election/election.ts";
-import { LeaderSizes } from "../../lib/zab/leader/sizes.ts";
-import { Learner } from "../../lib/zab/learner/learner.ts";
-import { requestOf } from "../../lib/zab/serving/requests.ts";
+import { PacketType } from "../../lib/codec/txn/opcodes.ts";
+import { isMove } from "../../lib/codec/txn/txn.ts";
+import { clientPortsIn, clientPortsLine } from "../../lib/codec/wire/client_ports.ts";
+import { notificationFrame, readNotification } from "../../lib/codec/wire/election.ts";
+import { FrameSplitter } from "../../lib/codec/wire/frames.ts";
+import * as packets from "../../lib/codec/wire/packets.ts";
+import * as payloads from "../../lib/codec/wire/payloads.ts";
+import { keptIn } from "../../lib/server/zab/election/abstention.ts";
+import { Election, isQuestion } from "../../lib/server/zab/election/election.ts";
+import { LeaderSizes } from "../../lib/server/zab/leader/sizes.ts";
+import { Learner } from "../../lib/server/zab/learner/learner.ts";
+import { requestOf } from "../../lib/server/zab/serving/requests.ts";
 import { HeldClients } from "../peer/held_clients.ts";
 import { at, LEARNER, LearnerHarness, zx } from "../support/fakes/zab.ts";
 import { fromHex, toHex } from "../support/golden.ts";

@@ -4,7 +4,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { Fault } from "../../lib/base/errors.ts";
-import { ByteQueue, FrameSplitter } from "../../lib/wire/frames.ts";
+import { ByteQueue, FrameSplitter } from "../../lib/codec/wire/frames.ts";
 import { Seeded } from "../support/generate.ts";
 import { fromHex, toHex } from "../support/golden.ts";
 

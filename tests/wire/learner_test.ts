@@ -5,16 +5,16 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { Fault } from "../../lib/base/errors.ts";
-import { Output } from "../../lib/codec/output.ts";
-import { type QuorumPacket, writeQuorumPacket } from "../../lib/records/quorum.ts";
-import type { StatPersisted } from "../../lib/records/data.ts";
-import { OpCode, PacketType } from "../../lib/txn/opcodes.ts";
-import { makeTxn } from "../../lib/txn/txn.ts";
-import { REQUESTS } from "../../lib/wire/bodies.ts";
-import { ByteQueue } from "../../lib/wire/frames.ts";
-import * as learner from "../../lib/wire/learner.ts";
-import * as make from "../../lib/wire/packets.ts";
-import * as payloads from "../../lib/wire/payloads.ts";
+import { Output } from "../../lib/codec/bytes/output.ts";
+import { type QuorumPacket, writeQuorumPacket } from "../../lib/codec/records/quorum.ts";
+import type { StatPersisted } from "../../lib/codec/records/data.ts";
+import { OpCode, PacketType } from "../../lib/codec/txn/opcodes.ts";
+import { makeTxn } from "../../lib/codec/txn/txn.ts";
+import { REQUESTS } from "../../lib/codec/wire/bodies.ts";
+import { ByteQueue } from "../../lib/codec/wire/frames.ts";
+import * as learner from "../../lib/codec/wire/learner.ts";
+import * as make from "../../lib/codec/wire/packets.ts";
+import * as payloads from "../../lib/codec/wire/payloads.ts";
 import { fromHex, toHex } from "../support/golden.ts";
 
 const isFault = (code: string, text = "") => (error: unknown) =>

@@ -5,16 +5,16 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { Fault } from "../../lib/base/errors.ts";
-import { spanJson } from "../../lib/codec/dissect.ts";
-import { Input } from "../../lib/codec/input.ts";
-import type { Json } from "../../lib/codec/json.ts";
-import { readQuorumAuthPacket } from "../../lib/records/quorum.ts";
-import { OpCode } from "../../lib/txn/opcodes.ts";
-import { readInitialMessage } from "../../lib/wire/election.ts";
-import { FrameSplitter } from "../../lib/wire/frames.ts";
-import { PacketReader } from "../../lib/wire/learner.ts";
-import * as messages from "../../lib/wire/message.ts";
-import type { Message } from "../../lib/wire/message.ts";
+import { spanJson } from "../../lib/codec/bytes/dissect.ts";
+import { Input } from "../../lib/codec/bytes/input.ts";
+import type { Json } from "../../lib/codec/bytes/json.ts";
+import { readQuorumAuthPacket } from "../../lib/codec/records/quorum.ts";
+import { OpCode } from "../../lib/codec/txn/opcodes.ts";
+import { readInitialMessage } from "../../lib/codec/wire/election.ts";
+import { FrameSplitter } from "../../lib/codec/wire/frames.ts";
+import { PacketReader } from "../../lib/codec/wire/learner.ts";
+import * as messages from "../../lib/codec/wire/message.ts";
+import type { Message } from "../../lib/codec/wire/message.ts";
 import { rowsOf, toHex } from "../support/golden.ts";
 
 /** Decodes a message of this kind. Throws the reader's faults; null while it is incomplete. */

@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { Buffer } from "node:buffer";
 import { describe, it } from "node:test";
-import { REQUESTS, RESPONSES } from "../../lib/wire/bodies.ts";
-import { TXN_SHAPES } from "../../lib/wire/forms.ts";
-import { AUTH_MAGIC } from "../../lib/wire/learner.ts";
-import { MULTI_END, partCodec, resultCodec } from "../../lib/wire/multi.ts";
-import { UNANSWERED_MAX } from "../../lib/wire/port_codecs.ts";
+import { REQUESTS, RESPONSES } from "../../lib/codec/wire/bodies.ts";
+import { TXN_SHAPES } from "../../lib/codec/wire/forms.ts";
+import { AUTH_MAGIC } from "../../lib/codec/wire/learner.ts";
+import { MULTI_END, partCodec, resultCodec } from "../../lib/codec/wire/multi.ts";
+import { UNANSWERED_MAX } from "../../lib/codec/wire/port_codecs.ts";
 import {
   client,
   clientCodec,

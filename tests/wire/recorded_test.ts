@@ -6,11 +6,11 @@
 import assert from "node:assert/strict";
 import { Buffer } from "node:buffer";
 import { describe, it } from "node:test";
-import { fromJson, type Json, toJson } from "../../lib/codec/json.ts";
-import { Output } from "../../lib/codec/output.ts";
-import { makeTxn, type Txn } from "../../lib/txn/txn.ts";
-import type { Body } from "../../lib/wire/client.ts";
-import { dissectMessage, encodeMessage, type Message } from "../../lib/wire/message.ts";
+import { fromJson, type Json, toJson } from "../../lib/codec/bytes/json.ts";
+import { Output } from "../../lib/codec/bytes/output.ts";
+import { makeTxn, type Txn } from "../../lib/codec/txn/txn.ts";
+import type { Body } from "../../lib/codec/wire/client.ts";
+import { dissectMessage, encodeMessage, type Message } from "../../lib/codec/wire/message.ts";
 import {
   type Capture,
   type CapturedConnection,

@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { Beat } from "../../lib/zab/beat.ts";
+import { Beat } from "../../lib/server/zab/beat.ts";
 
 function started() {
   const beat = new Beat(2000);

@@ -1,14 +1,14 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { Zxid } from "../../lib/base/ids.ts";
-import type { Txn } from "../../lib/txn/txn.ts";
+import type { Txn } from "../../lib/codec/txn/txn.ts";
 import {
   type CatchUpInput,
   CommittedLog,
   type DiffSource,
   mustFollow,
   planCatchUp,
-} from "../../lib/zab/serving/catch_up.ts";
+} from "../../lib/server/zab/serving/catch_up.ts";
 import { diskOf, logOf, txnAt, txnsOf, zx } from "../support/fakes/zab.ts";
 
 const hex = (zxid: Zxid): string => `0x${zxid.toString(16)}`;

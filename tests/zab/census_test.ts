@@ -3,9 +3,9 @@
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { Census, NO_HISTORY, UNKNOWN_HISTORY } from "../../lib/zab/election/census.ts";
-import { ServerState } from "../../lib/zab/election/election.ts";
-import { UNTRUSTED_ZXID } from "../../lib/zab/leader/discovery.ts";
+import { Census, NO_HISTORY, UNKNOWN_HISTORY } from "../../lib/server/zab/election/census.ts";
+import { ServerState } from "../../lib/server/zab/election/election.ts";
+import { UNTRUSTED_ZXID } from "../../lib/server/zab/leader/discovery.ts";
 
 const electorate = {
   sid: 1n,

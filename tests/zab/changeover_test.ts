@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { Changeover } from "../../lib/zab/changeover.ts";
+import { Changeover } from "../../lib/server/zab/changeover.ts";
 import { membership, voters, zx } from "../support/fakes/zab.ts";
 
 const sids = (...list: number[]): bigint[] => list.map(BigInt);

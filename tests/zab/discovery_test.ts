@@ -1,7 +1,12 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { Discovery, isAhead, judgeEpoch, UNTRUSTED_ZXID } from "../../lib/zab/leader/discovery.ts";
-import { QuorumRule } from "../../lib/zab/quorums.ts";
+import {
+  Discovery,
+  isAhead,
+  judgeEpoch,
+  UNTRUSTED_ZXID,
+} from "../../lib/server/zab/leader/discovery.ts";
+import { QuorumRule } from "../../lib/server/zab/quorums.ts";
 import { membership, zx } from "../support/fakes/zab.ts";
 
 const OWN = { currentEpoch: 5n, lastZxid: zx(5, 7) };

@@ -3,8 +3,8 @@
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import type { Notification } from "../../lib/records/election.ts";
-import { NO_HISTORY, UNKNOWN_HISTORY } from "../../lib/zab/election/census.ts";
+import type { Notification } from "../../lib/codec/records/election.ts";
+import { NO_HISTORY, UNKNOWN_HISTORY } from "../../lib/server/zab/election/census.ts";
 import {
   beats,
   counts,
@@ -15,9 +15,9 @@ import {
   NOBODY,
   ServerState,
   type Vote,
-} from "../../lib/zab/election/election.ts";
-import { notificationFrame, readNotification } from "../../lib/wire/election.ts";
-import { Mesh, MESH_DEFAULTS } from "../../lib/zab/election/mesh.ts";
+} from "../../lib/server/zab/election/election.ts";
+import { notificationFrame, readNotification } from "../../lib/codec/wire/election.ts";
+import { Mesh, MESH_DEFAULTS } from "../../lib/server/zab/election/mesh.ts";
 import { ElectionWorld } from "./election_world.ts";
 
 const at = (mono: number) => ({ mono, wall: mono });

@@ -4,10 +4,14 @@
 
 import { Heap } from "./heap.ts";
 import type { Sid, Zxid } from "../../lib/base/ids.ts";
-import type { Notification } from "../../lib/records/election.ts";
-import { Election, ELECTION_DEFAULTS, type Electorate } from "../../lib/zab/election/election.ts";
-import type { ElectionEvent, Vote } from "../../lib/zab/election/election.ts";
-import { Mesh, MESH_DEFAULTS, type MeshEvent } from "../../lib/zab/election/mesh.ts";
+import type { Notification } from "../../lib/codec/records/election.ts";
+import {
+  Election,
+  ELECTION_DEFAULTS,
+  type Electorate,
+} from "../../lib/server/zab/election/election.ts";
+import type { ElectionEvent, Vote } from "../../lib/server/zab/election/election.ts";
+import { Mesh, MESH_DEFAULTS, type MeshEvent } from "../../lib/server/zab/election/mesh.ts";
 
 /** A seeded generator (xorshift32). The same seed gives the same run. */
 export class Dice {

@@ -1,18 +1,23 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { Zxid } from "../../lib/base/ids.ts";
-import { Input } from "../../lib/codec/input.ts";
-import { Output } from "../../lib/codec/output.ts";
-import { type QuorumPacket, readQuorumPacket } from "../../lib/records/quorum.ts";
-import { OpCode, PacketType } from "../../lib/txn/opcodes.ts";
-import { makeTxn } from "../../lib/txn/txn.ts";
-import { writePingReply } from "../../lib/wire/payloads.ts";
-import { DiffSource } from "../../lib/zab/serving/catch_up.ts";
-import { Leader } from "../../lib/zab/leader/leader.ts";
-import { LeaderState } from "../../lib/zab/leader/state.ts";
-import { LeaderTraffic } from "../../lib/zab/leader/traffic.ts";
-import type { LeaderOptions } from "../../lib/zab/leader/events.ts";
-import { ackEpochPacket, bare, helloPacket, revalidatePacket } from "../../lib/wire/packets.ts";
+import { Input } from "../../lib/codec/bytes/input.ts";
+import { Output } from "../../lib/codec/bytes/output.ts";
+import { type QuorumPacket, readQuorumPacket } from "../../lib/codec/records/quorum.ts";
+import { OpCode, PacketType } from "../../lib/codec/txn/opcodes.ts";
+import { makeTxn } from "../../lib/codec/txn/txn.ts";
+import { writePingReply } from "../../lib/codec/wire/payloads.ts";
+import { DiffSource } from "../../lib/server/zab/serving/catch_up.ts";
+import { Leader } from "../../lib/server/zab/leader/leader.ts";
+import { LeaderState } from "../../lib/server/zab/leader/state.ts";
+import { LeaderTraffic } from "../../lib/server/zab/leader/traffic.ts";
+import type { LeaderOptions } from "../../lib/server/zab/leader/events.ts";
+import {
+  ackEpochPacket,
+  bare,
+  helloPacket,
+  revalidatePacket,
+} from "../../lib/codec/wire/packets.ts";
 import { seeded } from "../support/data/tree_txns.ts";
 import {
   LEADER,

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { Zxid } from "../../lib/base/ids.ts";
-import type { QuorumPacket } from "../../lib/records/quorum.ts";
-import { OpCode, PacketType } from "../../lib/txn/opcodes.ts";
-import { Learner } from "../../lib/zab/learner/learner.ts";
-import type { LearnerOptions } from "../../lib/zab/learner/events.ts";
+import type { QuorumPacket } from "../../lib/codec/records/quorum.ts";
+import { OpCode, PacketType } from "../../lib/codec/txn/opcodes.ts";
+import { Learner } from "../../lib/server/zab/learner/learner.ts";
+import type { LearnerOptions } from "../../lib/server/zab/learner/events.ts";
 import {
   bare,
   commitAndActivatePacket,
@@ -13,7 +13,7 @@ import {
   newLeaderPacket,
   revalidatedPacket,
   txnPacket,
-} from "../../lib/wire/packets.ts";
+} from "../../lib/codec/wire/packets.ts";
 import { LEARNER, LearnerHarness, txnAt, zx } from "../support/fakes/zab.ts";
 
 const P = (zxid: Zxid): QuorumPacket => txnPacket(PacketType.PROPOSAL, txnAt(zxid));

@@ -2,9 +2,9 @@
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { OpCode, PacketType } from "../../lib/txn/opcodes.ts";
-import { ackEpochPacket, bare, helloPacket } from "../../lib/wire/packets.ts";
-import { ObserverMaster } from "../../lib/zab/serving/observer_master.ts";
+import { OpCode, PacketType } from "../../lib/codec/txn/opcodes.ts";
+import { ackEpochPacket, bare, helloPacket } from "../../lib/codec/wire/packets.ts";
+import { ObserverMaster } from "../../lib/server/zab/serving/observer_master.ts";
 import { at, LEADER, shown, txnAt, zx } from "../support/fakes/zab.ts";
 
 const MEGABYTE = txnAt(0n, OpCode.setData, "x".repeat(1_000_000));

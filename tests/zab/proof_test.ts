@@ -3,8 +3,8 @@
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { PROBE_SESSION, revalidatedPacket } from "../../lib/wire/packets.ts";
-import { QuorumProof } from "../../lib/zab/leader/proof.ts";
+import { PROBE_SESSION, revalidatedPacket } from "../../lib/codec/wire/packets.ts";
+import { QuorumProof } from "../../lib/server/zab/leader/proof.ts";
 
 /** A leader with the followers 2 and 3, of which it needs one, and the observer 4. */
 class Leader {

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { QuorumRule, Quorums } from "../../lib/zab/quorums.ts";
+import { QuorumRule, Quorums } from "../../lib/server/zab/quorums.ts";
 import { membership, voters } from "../support/fakes/zab.ts";
 
 const sids = (...list: number[]): bigint[] => list.map(BigInt);

@@ -3,8 +3,8 @@
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { NOBODY, ServerState } from "../../lib/zab/election/election.ts";
-import { Silence } from "../../lib/zab/election/silence.ts";
+import { NOBODY, ServerState } from "../../lib/server/zab/election/election.ts";
+import { Silence } from "../../lib/server/zab/election/silence.ts";
 import { at } from "../support/fakes/zab.ts";
 
 const SYNCED = { epoch: 5n };

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { Quorums } from "../../lib/zab/quorums.ts";
-import { Votes } from "../../lib/zab/leader/votes.ts";
+import { Quorums } from "../../lib/server/zab/quorums.ts";
+import { Votes } from "../../lib/server/zab/leader/votes.ts";
 import { Seeded } from "../support/generate.ts";
 import { membership, voters } from "../support/fakes/zab.ts";
 

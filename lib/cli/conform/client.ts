@@ -1,5 +1,5 @@
 // `zkpeer conform client`: tests whether a client library does what servers and programs expect of
-// it. The cases and the server are in lib/conform/client; this file reads the options, starts the
+// it. The cases and the server are in lib/tools/conform/client; this file reads the options, starts the
 // library's program and writes the results.
 
 import { mkdtempSync, rmSync } from "node:fs";
@@ -7,19 +7,19 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { Fault } from "../../base/errors.ts";
 import { ZOOKEEPER_VERSION } from "../../base/version.ts";
-import type { ClientCase } from "../../conform/client/case.ts";
-import { CLIENT } from "../../conform/client/cases.ts";
-import type { StartProgram } from "../../conform/client/program.ts";
-import { OWN, READY_PROGRAMS } from "../../conform/client/programs.ts";
-import { ownClient } from "../../conform/client/programs/zkpeer.ts";
-import { runClientCases } from "../../conform/client/run.ts";
-import { chooseFrom } from "../../conform/groups.ts";
-import type { Ended, Round } from "../../conform/judge.ts";
-import { isUnrun } from "../../conform/outcome.ts";
-import { sentencesOf } from "../../conform/sentences.ts";
-import { columns } from "../../text/table.ts";
-import { runSuite } from "../../wiring/conform_files.ts";
-import { hostRemote } from "../../wiring/connect.ts";
+import type { ClientCase } from "../../tools/conform/client/case.ts";
+import { CLIENT } from "../../tools/conform/client/cases.ts";
+import type { StartProgram } from "../../tools/conform/client/program.ts";
+import { OWN, READY_PROGRAMS } from "../../tools/conform/client/programs.ts";
+import { ownClient } from "../../tools/conform/client/programs/zkpeer.ts";
+import { runClientCases } from "../../tools/conform/client/run.ts";
+import { chooseFrom } from "../../tools/conform/groups.ts";
+import type { Ended, Round } from "../../tools/conform/judge.ts";
+import { isUnrun } from "../../tools/conform/outcome.ts";
+import { sentencesOf } from "../../tools/conform/sentences.ts";
+import { columns } from "../../base/text/table.ts";
+import { runSuite } from "../../host/wiring/conform_files.ts";
+import { hostRemote } from "../../host/wiring/connect.ts";
 import { command, Refusal } from "../frame/command.ts";
 import { oneOf } from "../frame/kinds.ts";
 import { built, processOf } from "./client_program.ts";

@@ -4,11 +4,11 @@
 import { execFile, spawn } from "node:child_process";
 import { existsSync } from "node:fs";
 import { Fault } from "../../base/errors.ts";
-import { LastWords } from "../../conform/client/last_words.ts";
-import type { StartProgram } from "../../conform/client/program.ts";
-import type { ReadyProgram } from "../../conform/client/programs.ts";
-import { adopt } from "../../launch/child.ts";
-import { ownPath } from "../../launch/paths.ts";
+import { LastWords } from "../../tools/conform/client/last_words.ts";
+import type { StartProgram } from "../../tools/conform/client/program.ts";
+import type { ReadyProgram } from "../../tools/conform/client/programs.ts";
+import { adopt } from "../../host/launch/child.ts";
+import { ownPath } from "../../host/paths.ts";
 import type { CliIo } from "../frame/io.ts";
 
 /** The rest of a longer line is lost. */
@@ -20,7 +20,7 @@ export async function built(
   folder: string,
   io: CliIo,
 ): Promise<readonly string[]> {
-  const programs = ownPath("lib/conform/client/programs");
+  const programs = ownPath("lib/tools/conform/client/programs");
   if (!existsSync(programs)) {
     throw new Fault("CONFIG", "there is no such folder", { where: programs });
   }

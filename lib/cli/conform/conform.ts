@@ -1,10 +1,10 @@
 // `zkpeer conform`: tests whether a server behaves as Apache ZooKeeper does on its client port. The
-// cases and the comparison are in lib/conform; this file reads the options, and server.ts
+// cases and the comparison are in lib/tools/conform; this file reads the options, and server.ts
 // runs the test and writes the results.
 
-import { choose } from "../../conform/groups.ts";
-import { NEEDS } from "../../conform/run.ts";
-import { columns } from "../../text/table.ts";
+import { choose } from "../../tools/conform/groups.ts";
+import { NEEDS } from "../../tools/conform/run.ts";
+import { columns } from "../../base/text/table.ts";
 import { command, Refusal } from "../frame/command.ts";
 import { read } from "../frame/options.ts";
 import { SERVER } from "./options.ts";

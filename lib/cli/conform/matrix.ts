@@ -3,10 +3,10 @@
 import { readFileSync } from "node:fs";
 import { basename } from "node:path";
 import { Fault } from "../../base/errors.ts";
-import { CLIENT } from "../../conform/client/cases.ts";
-import { GROUPS } from "../../conform/groups.ts";
-import { matrixText, readColumn } from "../../conform/matrix.ts";
-import { PEER_GROUPS } from "../../conform/peer/groups.ts";
+import { CLIENT } from "../../tools/conform/client/cases.ts";
+import { GROUPS } from "../../tools/conform/groups.ts";
+import { matrixText, readColumn } from "../../tools/conform/matrix.ts";
+import { PEER_GROUPS } from "../../tools/conform/peer/groups.ts";
 import { wholePath } from "../../host/system/whole_path.ts";
 import { command } from "../frame/command.ts";
 import type { CliIo } from "../frame/io.ts";

@@ -1,13 +1,13 @@
 // What the tests of `zkpeer conform` share on the command line: options and results.
 
 import { Fault, isFault } from "../../base/errors.ts";
-import { REPEATS } from "../../conform/judge.ts";
-import { isRelease } from "../../conform/release.ts";
-import type { ConformResults, JudgeOptions } from "../../conform/results.ts";
+import { REPEATS } from "../../tools/conform/judge.ts";
+import { isRelease } from "../../tools/conform/release.ts";
+import type { ConformResults, JudgeOptions } from "../../tools/conform/results.ts";
 import { writeClosedFile } from "../../host/disk/modes.ts";
 import { wholePath } from "../../host/system/whole_path.ts";
-import { USUAL_PORTS } from "../../remote/target.ts";
-import { PAINTED } from "../../text/palette.ts";
+import { USUAL_PORTS } from "../../tools/remote/target.ts";
+import { PAINTED } from "../../base/text/palette.ts";
 import { coloursFor } from "../frame/colour.ts";
 import type { CliIo } from "../frame/io.ts";
 import { address, kind, timeUpTo, whole } from "../frame/kinds.ts";

@@ -1,23 +1,23 @@
 // `zkpeer conform peer`: tests whether a server behaves as Apache ZooKeeper does among the members
-// of an ensemble. The cases and the other members are in lib/conform/peer; this file reads the
+// of an ensemble. The cases and the other members are in lib/tools/conform/peer; this file reads the
 // options, checks the configuration and writes the results.
 
 import process from "node:process";
 import { addressText } from "../../base/address.ts";
 import { Fault } from "../../base/errors.ts";
 import { ZOOKEEPER_VERSION } from "../../base/version.ts";
-import { loadConfig } from "../../config/config.ts";
-import { chooseFrom } from "../../conform/groups.ts";
-import { ensembleOf } from "../../conform/peer/ensemble.ts";
-import { PEER_GROUPS } from "../../conform/peer/groups.ts";
-import { runPeerCases } from "../../conform/peer/run.ts";
-import type { Ensemble } from "../../conform/peer/stage.ts";
-import { ForeignData } from "../../conform/peer/wrong.ts";
-import { Tape } from "../../conform/tape.ts";
+import { loadConfig } from "../../server/config/config.ts";
+import { chooseFrom } from "../../tools/conform/groups.ts";
+import { ensembleOf } from "../../tools/conform/peer/ensemble.ts";
+import { PEER_GROUPS } from "../../tools/conform/peer/groups.ts";
+import { runPeerCases } from "../../tools/conform/peer/run.ts";
+import type { Ensemble } from "../../tools/conform/peer/stage.ts";
+import { ForeignData } from "../../tools/conform/peer/wrong.ts";
+import { Tape } from "../../tools/conform/tape.ts";
 import { HostClock } from "../../host/clock.ts";
 import { HostNetwork, probePort } from "../../host/net/network.ts";
-import { columns } from "../../text/table.ts";
-import { runSuite } from "../../wiring/conform_files.ts";
+import { columns } from "../../base/text/table.ts";
+import { runSuite } from "../../host/wiring/conform_files.ts";
 import { command, Refusal } from "../frame/command.ts";
 import { printComplaints, readLatin1 } from "../frame/config_files.ts";
 import {

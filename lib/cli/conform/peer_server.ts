@@ -5,13 +5,13 @@ import { existsSync, mkdirSync, readdirSync, rmSync, writeFileSync } from "node:
 import { join } from "node:path";
 import process from "node:process";
 import { Fault } from "../../base/errors.ts";
-import type { Config } from "../../config/config.ts";
-import type { Subject } from "../../conform/peer/stage.ts";
+import type { Config } from "../../server/config/config.ts";
+import type { Subject } from "../../tools/conform/peer/stage.ts";
 import { systemCode } from "../../host/system_errors.ts";
 import { wholePath } from "../../host/system/whole_path.ts";
-import { type Child, startChild } from "../../launch/child.ts";
-import { INITIALIZE } from "../../store/data_dirs.ts";
-import { refuseJavaServerIn } from "../../wiring/java_servers.ts";
+import { type Child, startChild } from "../../host/launch/child.ts";
+import { INITIALIZE } from "../../server/store/data_dirs.ts";
+import { refuseJavaServerIn } from "../../host/wiring/java_servers.ts";
 
 /** Marks a folder whose data the test has made. It is there only while the test runs. */
 const MARK = ".zkpeer-conform";

@@ -1,7 +1,7 @@
 // Says every few seconds how far a test is. It writes whole lines to standard error, so that they
 // also show in a file and in the log of a CI server.
 
-import type { CaseResult } from "../../conform/results.ts";
+import type { CaseResult } from "../../tools/conform/results.ts";
 import type { CliIo } from "../frame/io.ts";
 
 const EVERY_MS = 5_000;

@@ -3,11 +3,11 @@
 
 import { addressText } from "../../base/address.ts";
 import { ZOOKEEPER_VERSION } from "../../base/version.ts";
-import { choose, GROUPS } from "../../conform/groups.ts";
-import { compareProxy, proxyReport } from "../../conform/proxy.ts";
-import { PATIENCE_SECONDS, releaseOf } from "../../conform/run.ts";
-import { runSuite } from "../../wiring/conform_files.ts";
-import { hostRemote } from "../../wiring/connect.ts";
+import { choose, GROUPS } from "../../tools/conform/groups.ts";
+import { compareProxy, proxyReport } from "../../tools/conform/proxy.ts";
+import { PATIENCE_SECONDS, releaseOf } from "../../tools/conform/run.ts";
+import { runSuite } from "../../host/wiring/conform_files.ts";
+import { hostRemote } from "../../host/wiring/connect.ts";
 import { command, Refusal } from "../frame/command.ts";
 import { read } from "../frame/options.ts";
 import {

@@ -3,10 +3,10 @@
 
 import { addressText } from "../../base/address.ts";
 import { ZOOKEEPER_VERSION } from "../../base/version.ts";
-import { choose } from "../../conform/groups.ts";
-import { PATIENCE_SECONDS } from "../../conform/run.ts";
+import { choose } from "../../tools/conform/groups.ts";
+import { PATIENCE_SECONDS } from "../../tools/conform/run.ts";
 import type { Address } from "../../ports.ts";
-import { conformServer } from "../../wiring/conform.ts";
+import { conformServer } from "../../host/wiring/conform.ts";
 import { LOGIN } from "../frame/kinds.ts";
 import { type Options, Refusal, type Values } from "../frame/options.ts";
 import {

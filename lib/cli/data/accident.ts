@@ -1,25 +1,25 @@
 // Finds an accident for `zkpeer restore`: the last falls of a subtree, and whether a chosen state
 // is certainly the one before the accident.
 
-import type { Aftermath } from "../../backup/aftermath.ts";
-import { type Cut, gapsSince, lastFalls } from "../../backup/deletions.ts";
-import type { Fall, Run } from "../../backup/falls.ts";
-import { dirsOf, type HistoryFolder } from "../../backup/histories.ts";
-import { placeOf } from "../../backup/place_of_state.ts";
-import { sizeOf, type Sizes, sizesAround } from "../../backup/sizes.ts";
-import type { Lookup, State } from "../../backup/state.ts";
+import type { Aftermath } from "../../tools/backup/aftermath.ts";
+import { type Cut, gapsSince, lastFalls } from "../../tools/backup/deletions.ts";
+import type { Fall, Run } from "../../tools/backup/falls.ts";
+import { dirsOf, type HistoryFolder } from "../../tools/backup/histories.ts";
+import { placeOf } from "../../tools/backup/place_of_state.ts";
+import { sizeOf, type Sizes, sizesAround } from "../../tools/backup/sizes.ts";
+import type { Lookup, State } from "../../tools/backup/state.ts";
 import { hex } from "../../base/ids.ts";
 import type { Steps } from "../../base/steps.ts";
 import { HostDisk } from "../../host/disk/disk.ts";
-import type { ReadingDisk } from "../../store/reading_disk.ts";
-import { replacedFiles } from "../../store/set_aside.ts";
-import { countText, numberText, znodesText } from "../../text/amounts.ts";
-import { readable } from "../../text/safe.ts";
-import type { LiveTree } from "../../undo/live.ts";
-import type { Plan } from "../../undo/plan.ts";
-import type { Saved, Subtree } from "../../undo/saved.ts";
-import { finished, sourceAt } from "../../wiring/saved_state.ts";
-import { followingRenames, whileWritten } from "../../wiring/while_written.ts";
+import type { ReadingDisk } from "../../server/store/reading_disk.ts";
+import { replacedFiles } from "../../server/store/set_aside.ts";
+import { countText, numberText, znodesText } from "../../base/text/amounts.ts";
+import { readable } from "../../base/text/safe.ts";
+import type { LiveTree } from "../../tools/undo/live.ts";
+import type { Plan } from "../../tools/undo/plan.ts";
+import type { Saved, Subtree } from "../../tools/undo/saved.ts";
+import { finished, sourceAt } from "../../host/wiring/saved_state.ts";
+import { followingRenames, whileWritten } from "../../host/wiring/while_written.ts";
 import type { CliIo } from "../frame/io.ts";
 import { pointText, timeText } from "../frame/moment.ts";
 import { Refusal } from "../frame/options.ts";

@@ -11,10 +11,15 @@ import { hex, type Zxid } from "../../base/ids.ts";
 import { copyFile, HostDisk } from "../../host/disk/disk.ts";
 import { diskFault } from "../../host/system_errors.ts";
 import { wholePath } from "../../host/system/whole_path.ts";
-import { type LogEnd, LogReader, RECORD_END, RECORD_HEAD_SIZE } from "../../store/log/reader.ts";
-import { readable } from "../../text/safe.ts";
-import { decodeTxn } from "../../txn/txn.ts";
-import { refuseJavaServerIn } from "../../wiring/java_servers.ts";
+import {
+  type LogEnd,
+  LogReader,
+  RECORD_END,
+  RECORD_HEAD_SIZE,
+} from "../../server/store/log/reader.ts";
+import { readable } from "../../base/text/safe.ts";
+import { decodeTxn } from "../../codec/txn/txn.ts";
+import { refuseJavaServerIn } from "../../host/wiring/java_servers.ts";
 import { command, Refusal } from "../frame/command.ts";
 import type { CliIo } from "../frame/io.ts";
 import { ID } from "../frame/kinds.ts";

@@ -3,16 +3,16 @@
 
 import { existsSync } from "node:fs";
 import { setImmediate } from "node:timers/promises";
-import type { Target } from "../../backup/contents.ts";
+import type { Target } from "../../tools/backup/contents.ts";
 import { present } from "../../base/assert.ts";
 import { hex } from "../../base/ids.ts";
 import { isZkError } from "../../client/errors.ts";
-import type { Json } from "../../codec/json.ts";
+import type { Json } from "../../codec/bytes/json.ts";
 import { wholePath } from "../../host/system/whole_path.ts";
-import { openSession } from "../../remote/remote.ts";
-import { numberText, znodesText } from "../../text/amounts.ts";
-import { readable, readableJson } from "../../text/safe.ts";
-import { ttlOf } from "../../tree/owner.ts";
+import { openSession } from "../../tools/remote/remote.ts";
+import { numberText, znodesText } from "../../base/text/amounts.ts";
+import { readable, readableJson } from "../../base/text/safe.ts";
+import { ttlOf } from "../../server/tree/owner.ts";
 import {
   type Content,
   type Field,
@@ -20,8 +20,8 @@ import {
   pairsOf,
   savedSide,
   type Side,
-} from "../../undo/diff.ts";
-import { liveSide } from "../../undo/live_side.ts";
+} from "../../tools/undo/diff.ts";
+import { liveSide } from "../../tools/undo/live_side.ts";
 import { command, Refusal } from "../frame/command.ts";
 import type { CliIo } from "../frame/io.ts";
 import { warnOfLosses } from "../frame/losses.ts";

@@ -1,18 +1,18 @@
 // `zkpeer inspect data`: prints the survey of a data directory, or of each history of a backup. That
 // is what a start would load and repair, or why it would refuse.
 
-import { dirsOf, isBackup } from "../../backup/histories.ts";
-import { damageIn, offlineTreeOptions } from "../../backup/rebuild.ts";
-import { refuseUnknownLogs } from "../../backup/state.ts";
+import { dirsOf, isBackup } from "../../tools/backup/histories.ts";
+import { damageIn, offlineTreeOptions } from "../../tools/backup/rebuild.ts";
+import { refuseUnknownLogs } from "../../tools/backup/state.ts";
 import { hex } from "../../base/ids.ts";
 import { HostDisk } from "../../host/disk/disk.ts";
-import { type Mark, readMark, shortfall } from "../../store/mark.ts";
-import type { Repair } from "../../store/mend.ts";
-import { type Survey, survey } from "../../store/survey.ts";
-import { readable, readableJson } from "../../text/safe.ts";
-import { finished, sourceAt } from "../../wiring/saved_state.ts";
-import { followingRenames, whileWritten } from "../../wiring/while_written.ts";
-import { noteMissingLogs } from "../../backup/contents.ts";
+import { type Mark, readMark, shortfall } from "../../server/store/mark.ts";
+import type { Repair } from "../../server/store/mend.ts";
+import { type Survey, survey } from "../../server/store/survey.ts";
+import { readable, readableJson } from "../../base/text/safe.ts";
+import { finished, sourceAt } from "../../host/wiring/saved_state.ts";
+import { followingRenames, whileWritten } from "../../host/wiring/while_written.ts";
+import { noteMissingLogs } from "../../tools/backup/contents.ts";
 import { Refusal } from "../frame/command.ts";
 import type { CliIo } from "../frame/io.ts";
 import { warningsTo } from "../frame/saved_state.ts";

@@ -1,11 +1,11 @@
 // What `restore` does while a loss of data is open: when it refuses, and how a person accepts it.
 
-import type { Target } from "../../backup/contents.ts";
-import type { HistoryFolder } from "../../backup/histories.ts";
-import { acceptLoss, isAfter } from "../../backup/losses.ts";
+import type { Target } from "../../tools/backup/contents.ts";
+import type { HistoryFolder } from "../../tools/backup/histories.ts";
+import { acceptLoss, isAfter } from "../../tools/backup/losses.ts";
 import { HostDisk } from "../../host/disk/disk.ts";
-import { readable } from "../../text/safe.ts";
-import { sourceAt } from "../../wiring/saved_state.ts";
+import { readable } from "../../base/text/safe.ts";
+import { sourceAt } from "../../host/wiring/saved_state.ts";
 import { Refusal } from "../frame/command.ts";
 import type { CliIo } from "../frame/io.ts";
 import { lossesOf, lossesText, lossText } from "../frame/losses.ts";

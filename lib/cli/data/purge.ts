@@ -1,11 +1,11 @@
 // `zkpeer purge`: removes old snapshots and logs, by the rule of a server's own purge
 // (store/retention.ts). It takes the arguments of Java's PurgeTxnLog, which zkCleanup.sh starts.
 
-import { dirsOf } from "../../backup/histories.ts";
+import { dirsOf } from "../../tools/backup/histories.ts";
 import { HostDisk } from "../../host/disk/disk.ts";
-import { planPurgeBefore, readableSnapshots, SNAPSHOTS_MIN } from "../../store/retention.ts";
-import { sizeText } from "../../text/amounts.ts";
-import { readable } from "../../text/safe.ts";
+import { planPurgeBefore, readableSnapshots, SNAPSHOTS_MIN } from "../../server/store/retention.ts";
+import { sizeText } from "../../base/text/amounts.ts";
+import { readable } from "../../base/text/safe.ts";
 import { command, Refusal } from "../frame/command.ts";
 import { whole } from "../frame/kinds.ts";
 import { SOURCE_OPTIONS, warningsTo } from "../frame/saved_state.ts";

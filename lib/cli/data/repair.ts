@@ -1,20 +1,20 @@
 // `zkpeer repair`: says what a damaged data directory still holds and what is lost. With --yes, it
 // makes that state the one on which a server starts.
 
-import { dirsOf, type HistoryFolder } from "../../backup/histories.ts";
-import { offlineTreeOptions } from "../../backup/rebuild.ts";
-import { type Salvage, salvage } from "../../backup/salvage.ts";
+import { dirsOf, type HistoryFolder } from "../../tools/backup/histories.ts";
+import { offlineTreeOptions } from "../../tools/backup/rebuild.ts";
+import { type Salvage, salvage } from "../../tools/backup/salvage.ts";
 import { epochOf, hex, maxOf, type Zxid } from "../../base/ids.ts";
 import { HostDisk } from "../../host/disk/disk.ts";
 import { lockFolder } from "../../host/disk/folder_lock.ts";
 import type { Closable, Disk } from "../../ports.ts";
-import { follows } from "../../store/log/history.ts";
-import { readMark, shortfall } from "../../store/mark.ts";
-import { filesOf, SNAPSHOT } from "../../store/names.ts";
-import { type Survey, survey } from "../../store/survey.ts";
-import { countText, znodesText } from "../../text/amounts.ts";
-import { readable } from "../../text/safe.ts";
-import { finished } from "../../wiring/saved_state.ts";
+import { follows } from "../../server/store/log/history.ts";
+import { readMark, shortfall } from "../../server/store/mark.ts";
+import { filesOf, SNAPSHOT } from "../../server/store/names.ts";
+import { type Survey, survey } from "../../server/store/survey.ts";
+import { countText, znodesText } from "../../base/text/amounts.ts";
+import { readable } from "../../base/text/safe.ts";
+import { finished } from "../../host/wiring/saved_state.ts";
 import { command } from "../frame/command.ts";
 import type { CliIo } from "../frame/io.ts";
 import { SOURCE_OPTIONS, warningsTo } from "../frame/saved_state.ts";

@@ -10,13 +10,13 @@ import { copyFile } from "../../host/disk/disk.ts";
 import { processThatWrites } from "../../host/system/open_files.ts";
 import { diskFault } from "../../host/system_errors.ts";
 import type { Disk } from "../../ports.ts";
-import type { DataDirs } from "../../store/data_dirs.ts";
-import { type Epochs, readEpoch } from "../../store/epochs.ts";
-import { MARK } from "../../store/mark.ts";
-import { filesOf, LOG } from "../../store/names.ts";
-import { filesBeside } from "../../store/set_aside.ts";
-import type { Tree } from "../../tree/tree.ts";
-import { written } from "../../wiring/saved_state.ts";
+import type { DataDirs } from "../../server/store/data_dirs.ts";
+import { type Epochs, readEpoch } from "../../server/store/epochs.ts";
+import { MARK } from "../../server/store/mark.ts";
+import { filesOf, LOG } from "../../server/store/names.ts";
+import { filesBeside } from "../../server/store/set_aside.ts";
+import type { Tree } from "../../server/tree/tree.ts";
+import { written } from "../../host/wiring/saved_state.ts";
 
 export const foldersOf = (
   { snapshots, logs }: DataDirs,

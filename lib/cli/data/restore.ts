@@ -2,18 +2,18 @@
 // writes a data directory on which any ZooKeeper server can start, or calls restore_into.ts.
 
 import { basename, dirname, join } from "node:path";
-import { rangesOf } from "../../backup/contents.ts";
-import { epochAfter } from "../../backup/epoch.ts";
-import { endSessions, forgetMembership } from "../../backup/rebuild.ts";
-import type { Lookup, State } from "../../backup/state.ts";
+import { rangesOf } from "../../tools/backup/contents.ts";
+import { epochAfter } from "../../tools/backup/epoch.ts";
+import { endSessions, forgetMembership } from "../../tools/backup/rebuild.ts";
+import type { Lookup, State } from "../../tools/backup/state.ts";
 import { Fault } from "../../base/errors.ts";
 import { HostDisk } from "../../host/disk/disk.ts";
 import { wholePath } from "../../host/system/whole_path.ts";
-import { versionDirs } from "../../store/data_dirs.ts";
-import { countText, parseDuration } from "../../text/amounts.ts";
-import { refuseJavaServer } from "../../wiring/java_servers.ts";
-import { sourceAt, type StateOptions, written } from "../../wiring/saved_state.ts";
-import { whileWritten } from "../../wiring/while_written.ts";
+import { versionDirs } from "../../server/store/data_dirs.ts";
+import { countText, parseDuration } from "../../base/text/amounts.ts";
+import { refuseJavaServer } from "../../host/wiring/java_servers.ts";
+import { sourceAt, type StateOptions, written } from "../../host/wiring/saved_state.ts";
+import { whileWritten } from "../../host/wiring/while_written.ts";
 import { command, Refusal } from "../frame/command.ts";
 import type { CliIo } from "../frame/io.ts";
 import { SOURCE_OPTIONS, warningsTo } from "../frame/saved_state.ts";

@@ -1,26 +1,31 @@
 // `zkpeer restore --into`: its options, its session, and its last line.
-// lib/undo does the work.
+// lib/tools/undo does the work.
 
-import type { Target as Moment } from "../../backup/contents.ts";
-import { stillOwned } from "../../backup/live_owners.ts";
-import type { Lookup, State } from "../../backup/state.ts";
+import type { Target as Moment } from "../../tools/backup/contents.ts";
+import { stillOwned } from "../../tools/backup/live_owners.ts";
+import type { Lookup, State } from "../../tools/backup/state.ts";
 import { Fault, isFault } from "../../base/errors.ts";
 import { hex } from "../../base/ids.ts";
 import type { ZkClient } from "../../client/client.ts";
 import { isZkError } from "../../client/errors.ts";
 import { PathRoot, splitRoot } from "../../client/root.ts";
-import { openSession, pause } from "../../remote/remote.ts";
-import type { Target } from "../../remote/target.ts";
-import { countText, znodesText } from "../../text/amounts.ts";
-import { readable, shellWord } from "../../text/safe.ts";
-import { isSequential } from "../../tree/paths.ts";
-import type { LiveTree } from "../../undo/live.ts";
-import { compareTarget, type Origin, type Place, type SavedState } from "../../undo/origin.ts";
-import { type Difference, verdictOf, type Why } from "../../undo/outcome.ts";
-import type { Plan } from "../../undo/plan.ts";
-import { isReserved, type Saved, subtreeOf } from "../../undo/saved.ts";
-import { type Outcome, undo } from "../../undo/undo.ts";
-import { differenceLines, leftOut, planLines } from "../../undo/words.ts";
+import { openSession, pause } from "../../tools/remote/remote.ts";
+import type { Target } from "../../tools/remote/target.ts";
+import { countText, znodesText } from "../../base/text/amounts.ts";
+import { readable, shellWord } from "../../base/text/safe.ts";
+import { isSequential } from "../../server/tree/paths.ts";
+import type { LiveTree } from "../../tools/undo/live.ts";
+import {
+  compareTarget,
+  type Origin,
+  type Place,
+  type SavedState,
+} from "../../tools/undo/origin.ts";
+import { type Difference, verdictOf, type Why } from "../../tools/undo/outcome.ts";
+import type { Plan } from "../../tools/undo/plan.ts";
+import { isReserved, type Saved, subtreeOf } from "../../tools/undo/saved.ts";
+import { type Outcome, undo } from "../../tools/undo/undo.ts";
+import { differenceLines, leftOut, planLines } from "../../tools/undo/words.ts";
 import type { CliIo } from "../frame/io.ts";
 import { type Options, Refusal, type Values } from "../frame/options.ts";
 import { ACCESS_OPTIONS, remoteWithFlags, targetNamed } from "../frame/target.ts";

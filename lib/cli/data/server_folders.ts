@@ -2,7 +2,7 @@
 
 import { existsSync, realpathSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { noteMissingLogs } from "../../backup/contents.ts";
+import { noteMissingLogs } from "../../tools/backup/contents.ts";
 import {
   BACKUP_PID,
   COVERS,
@@ -11,17 +11,17 @@ import {
   type HistoryFolder,
   isBackup,
   logsOf,
-} from "../../backup/histories.ts";
+} from "../../tools/backup/histories.ts";
 import { HostDisk } from "../../host/disk/disk.ts";
 import { warningForRoot } from "../../host/disk/ownership.ts";
 import { isSameFile } from "../../host/system/whole_path.ts";
 import type { Trace } from "../../ports.ts";
-import type { DataDirs } from "../../store/data_dirs.ts";
-import type { ReadingDisk } from "../../store/reading_disk.ts";
-import { readable } from "../../text/safe.ts";
-import { inUseAt } from "../../wiring/folder_user.ts";
-import { refuseJavaServer } from "../../wiring/java_servers.ts";
-import { sourceAt, type SourceOptions } from "../../wiring/saved_state.ts";
+import type { DataDirs } from "../../server/store/data_dirs.ts";
+import type { ReadingDisk } from "../../server/store/reading_disk.ts";
+import { readable } from "../../base/text/safe.ts";
+import { inUseAt } from "../../host/wiring/folder_user.ts";
+import { refuseJavaServer } from "../../host/wiring/java_servers.ts";
+import { sourceAt, type SourceOptions } from "../../host/wiring/saved_state.ts";
 import { Refusal } from "../frame/command.ts";
 import { clientOfFile } from "../frame/config_files.ts";
 import type { CliIo } from "../frame/io.ts";

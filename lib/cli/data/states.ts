@@ -1,12 +1,12 @@
 // Reads a saved state for `restore` and `diff`, and puts states into words.
 
-import { pointOf, type Range, type Target } from "../../backup/contents.ts";
-import type { Lookup, State } from "../../backup/state.ts";
+import { pointOf, type Range, type Target } from "../../tools/backup/contents.ts";
+import type { Lookup, State } from "../../tools/backup/state.ts";
 import { hex } from "../../base/ids.ts";
-import { follows } from "../../store/log/history.ts";
-import { readable } from "../../text/safe.ts";
-import { validatePath } from "../../tree/paths.ts";
-import { readState } from "../../wiring/saved_state.ts";
+import { follows } from "../../server/store/log/history.ts";
+import { readable } from "../../base/text/safe.ts";
+import { validatePath } from "../../server/tree/paths.ts";
+import { readState } from "../../host/wiring/saved_state.ts";
 import type { CliIo } from "../frame/io.ts";
 import { kind } from "../frame/kinds.ts";
 import { pointText, timeText } from "../frame/moment.ts";

@@ -1,17 +1,17 @@
 // `zkpeer decode`: captures from files or a pipe, decoded to text, JSON lines, a summary or an HTML
-// report. Reads and writes; lib/capture does everything else.
+// report. Reads and writes; lib/tools/capture does everything else.
 
-import { Decoder, type KnownEnds } from "../../capture/decoder.ts";
-import { FirstPass } from "../../capture/first_pass.ts";
-import type { CaptureFacts, Decoded } from "../../capture/message.ts";
-import { Filter, type Wanted } from "../../capture/output/filter.ts";
-import { flawOf } from "../../capture/output/findings.ts";
-import { FORMATS } from "../../capture/output/formats.ts";
-import type { Output } from "../../capture/output/output.ts";
-import { hideSecrets } from "../../capture/output/secrets.ts";
-import { byteCount } from "../../capture/output/text.ts";
-import { TimeOrder } from "../../capture/output/time_order.ts";
-import { skippedText } from "../../capture/packets/link.ts";
+import { Decoder, type KnownEnds } from "../../tools/capture/decoder.ts";
+import { FirstPass } from "../../tools/capture/first_pass.ts";
+import type { CaptureFacts, Decoded } from "../../tools/capture/message.ts";
+import { Filter, type Wanted } from "../../tools/capture/output/filter.ts";
+import { flawOf } from "../../tools/capture/output/findings.ts";
+import { FORMATS } from "../../tools/capture/output/formats.ts";
+import type { Output } from "../../tools/capture/output/output.ts";
+import { hideSecrets } from "../../tools/capture/output/secrets.ts";
+import { byteCount } from "../../tools/capture/output/text.ts";
+import { TimeOrder } from "../../tools/capture/output/time_order.ts";
+import { skippedText } from "../../tools/capture/packets/link.ts";
 import { command } from "../frame/command.ts";
 import { ProgressLine } from "../frame/progress.ts";
 import { sizeOf } from "./files.ts";

@@ -3,7 +3,7 @@
 import { open, stat } from "node:fs/promises";
 import process from "node:process";
 import { Fault, isFault } from "../../base/errors.ts";
-import { unpacked } from "../../capture/packets/compressed.ts";
+import { unpacked } from "../../tools/capture/packets/compressed.ts";
 import { adviceFor, kindOfFile } from "../frame/file_kinds.ts";
 
 /**

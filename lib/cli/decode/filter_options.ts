@@ -2,10 +2,10 @@
 // day. The script of the report reads its filter with the same table.
 
 import { parseId } from "../../base/ids.ts";
-import type { Criteria } from "../../capture/output/criteria.ts";
-import { parseDuration } from "../../text/amounts.ts";
-import { completion } from "../../text/nearest.ts";
-import { OpCode, PacketType } from "../../txn/opcodes.ts";
+import type { Criteria } from "../../tools/capture/output/criteria.ts";
+import { parseDuration } from "../../base/text/amounts.ts";
+import { completion } from "../../base/text/nearest.ts";
+import { OpCode, PacketType } from "../../codec/txn/opcodes.ts";
 import { DURATION, ID, kind, ZXID_RANGE } from "../frame/kinds.ts";
 import { offsetMinutes, parseAgo } from "../frame/moment.ts";
 import type { Options, Values } from "../frame/options.ts";

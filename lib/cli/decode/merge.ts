@@ -2,8 +2,8 @@
 // that overlap are merged. A pipe cannot be read twice, so with one the given order holds.
 
 import { realpath } from "node:fs/promises";
-import type { Decoder } from "../../capture/decoder.ts";
-import { CaptureReader, type Packet } from "../../capture/packets/pcap.ts";
+import type { Decoder } from "../../tools/capture/decoder.ts";
+import { CaptureReader, type Packet } from "../../tools/capture/packets/pcap.ts";
 import { chunksOf, located } from "./files.ts";
 
 /** Packets at the seam of two files of one tcpdump may be out of order by less than this. */

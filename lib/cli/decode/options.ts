@@ -1,7 +1,7 @@
 // The options that `decode` and `tap` share.
 
-import { FORMATS } from "../../capture/output/formats.ts";
-import { KNOWN_PROTOCOLS } from "../../capture/protocols/recognise.ts";
+import { FORMATS } from "../../tools/capture/output/formats.ts";
+import { KNOWN_PROTOCOLS } from "../../tools/capture/protocols/recognise.ts";
 import { kind, oneOf, oneOfText, PORT, whole } from "../frame/kinds.ts";
 import { type Options, read, type Values } from "../frame/options.ts";
 import { FILTER_OPTIONS } from "./filter_options.ts";

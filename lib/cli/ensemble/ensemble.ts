@@ -11,7 +11,7 @@ import { ExitCode } from "../../base/errors.ts";
 import { ZOOKEEPER_VERSION } from "../../base/version.ts";
 import { checkSystem } from "../../host/system/runtime.ts";
 import { wholePath } from "../../host/system/whole_path.ts";
-import { refuseJavaServerIn } from "../../wiring/java_servers.ts";
+import { refuseJavaServerIn } from "../../host/wiring/java_servers.ts";
 import { coloursFor } from "../frame/colour.ts";
 import {
   type EnsemblePlan,
@@ -19,7 +19,7 @@ import {
   type MemberProcess,
   startMembers,
   unusable,
-} from "../../launch/members.ts";
+} from "../../host/launch/members.ts";
 import { command, Refusal } from "../frame/command.ts";
 import { matching, SETTING, whole } from "../frame/kinds.ts";
 import type { Options } from "../frame/options.ts";

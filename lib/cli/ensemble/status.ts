@@ -3,13 +3,13 @@
 
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import type { Serving } from "../../admin/facts.ts";
-import { isSilent } from "../../admin/silence.ts";
-import { factsOf } from "../../remote/facts.ts";
-import type { Paint, Palette } from "../../text/palette.ts";
-import { HOST, type MemberProcess } from "../../launch/members.ts";
-import { table } from "../../text/table.ts";
-import { hostRemote } from "../../wiring/connect.ts";
+import type { Serving } from "../../server/admin/facts.ts";
+import { isSilent } from "../../server/admin/silence.ts";
+import { factsOf } from "../../tools/remote/facts.ts";
+import type { Paint, Palette } from "../../base/text/palette.ts";
+import { HOST, type MemberProcess } from "../../host/launch/members.ts";
+import { table } from "../../base/text/table.ts";
+import { hostRemote } from "../../host/wiring/connect.ts";
 
 export interface MemberStatus {
   /**

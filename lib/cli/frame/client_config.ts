@@ -2,12 +2,12 @@
 // settings of a Java client (java_client.ts).
 
 import { Fault, isFault } from "../../base/errors.ts";
-import { flagWords } from "../../config/jvm_flags.ts";
-import type { Remote } from "../../remote/remote.ts";
-import type { Target } from "../../remote/target.ts";
-import { parseDuration } from "../../text/amounts.ts";
-import { readable } from "../../text/safe.ts";
-import { hostRemote } from "../../wiring/connect.ts";
+import { flagWords } from "../../server/config/jvm_flags.ts";
+import type { Remote } from "../../tools/remote/remote.ts";
+import type { Target } from "../../tools/remote/target.ts";
+import { parseDuration } from "../../base/text/amounts.ts";
+import { readable } from "../../base/text/safe.ts";
+import { hostRemote } from "../../host/wiring/connect.ts";
 import type { CliIo } from "./io.ts";
 import { propertiesOf, type Property, tlsOf } from "./java_client.ts";
 import { type Kind, kind } from "./kinds.ts";

@@ -1,7 +1,7 @@
 // Colours for people at terminals: never into a pipe or file, never with NO_COLOR set, always with
 // FORCE_COLOR set (and not 0).
 
-import { PAINTED, type Palette, UNPAINTED } from "../../text/palette.ts";
+import { PAINTED, type Palette, UNPAINTED } from "../../base/text/palette.ts";
 import type { CliIo } from "./io.ts";
 
 /** The colours to use on one of the two streams. */

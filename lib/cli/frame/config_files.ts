@@ -10,7 +10,7 @@ import {
   type ConfigInput,
   type HostPort,
   loadConfig,
-} from "../../config/config.ts";
+} from "../../server/config/config.ts";
 import { diskFault, systemCode } from "../../host/system_errors.ts";
 import { bothReadings, wholePath } from "../../host/system/whole_path.ts";
 import { coloursFor } from "./colour.ts";

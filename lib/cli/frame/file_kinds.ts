@@ -2,9 +2,9 @@
 // their first bytes, also when they are compressed.
 
 import { closeSync, openSync, readSync } from "node:fs";
-import { gunzip, isCapture, isGzip } from "../../capture/packets/pcap.ts";
-import { LOG_MAGIC } from "../../store/log/reader.ts";
-import { SNAPSHOT_MAGIC } from "../../store/snapshot/reader.ts";
+import { gunzip, isCapture, isGzip } from "../../tools/capture/packets/pcap.ts";
+import { LOG_MAGIC } from "../../server/store/log/reader.ts";
+import { SNAPSHOT_MAGIC } from "../../server/store/snapshot/reader.ts";
 
 export type FileKind = "log" | "snapshot" | "capture";
 

@@ -1,6 +1,6 @@
 // The text of `--help`, made from the syntax of a command.
 
-import { columns, wrapped } from "../../text/table.ts";
+import { columns, wrapped } from "../../base/text/table.ts";
 import { type Syntax, usage, valueName, withHelp } from "./options.ts";
 
 /** Help fits a terminal of this width. */

@@ -3,12 +3,12 @@
 
 import { Buffer } from "node:buffer";
 import { Fault } from "../../base/errors.ts";
-import { jaasPath, loginOf, parseJaas } from "../../config/jaas.ts";
-import { flagWords } from "../../config/jvm_flags.ts";
-import { parseProperties } from "../../config/properties.ts";
+import { jaasPath, loginOf, parseJaas } from "../../server/config/jaas.ts";
+import { flagWords } from "../../server/config/jvm_flags.ts";
+import { parseProperties } from "../../server/config/properties.ts";
 import { wholePath } from "../../host/system/whole_path.ts";
-import type { Login } from "../../remote/remote.ts";
-import type { ClientTls } from "../../wiring/connect.ts";
+import type { Login } from "../../tools/remote/remote.ts";
+import type { ClientTls } from "../../host/wiring/connect.ts";
 import { readLatin1 } from "./config_files.ts";
 import type { CliIo } from "./io.ts";
 import { oneOf } from "./kinds.ts";

@@ -3,9 +3,9 @@
 
 import { parseAddress } from "../../base/address.ts";
 import { parseId } from "../../base/ids.ts";
-import { parseLevels } from "../../config/log_levels.ts";
+import { parseLevels } from "../../server/config/log_levels.ts";
 import type { Address } from "../../ports.ts";
-import { parseDuration, parseSize, parseZxidRange } from "../../text/amounts.ts";
+import { parseDuration, parseSize, parseZxidRange } from "../../base/text/amounts.ts";
 
 export interface Kind<T> {
   /** The name of a value in the help. */

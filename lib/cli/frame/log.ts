@@ -4,13 +4,13 @@
 // 6.2). The JSON form has one object per line.
 
 import { toHex } from "../../base/hex_bytes.ts";
-import { LEVELS, type LogLevels } from "../../config/log_levels.ts";
+import { LEVELS, type LogLevels } from "../../server/config/log_levels.ts";
 import type { Level, Trace } from "../../ports.ts";
-import type { Palette } from "../../text/palette.ts";
-import { javaTime } from "../../wiring/log_time.ts";
+import type { Palette } from "../../base/text/palette.ts";
+import { javaTime } from "../../host/wiring/log_time.ts";
 import { coloursFor } from "./colour.ts";
 import type { CliIo, Writer } from "./io.ts";
-import { readable, readableJson } from "../../text/safe.ts";
+import { readable, readableJson } from "../../base/text/safe.ts";
 
 export type LogFormat = "text" | "json";
 

@@ -2,13 +2,19 @@
 
 import { statSync } from "node:fs";
 import { dirname } from "node:path";
-import { historiesAround, historiesIn, historyFolder } from "../../backup/histories.ts";
-import { isAfter, type Loss, LOSS_TEXT, openLosses, UNCOMPARED_TEXT } from "../../backup/losses.ts";
+import { historiesAround, historiesIn, historyFolder } from "../../tools/backup/histories.ts";
+import {
+  isAfter,
+  type Loss,
+  LOSS_TEXT,
+  openLosses,
+  UNCOMPARED_TEXT,
+} from "../../tools/backup/losses.ts";
 import { hex } from "../../base/ids.ts";
 import { HostDisk } from "../../host/disk/disk.ts";
 import { wholePath } from "../../host/system/whole_path.ts";
-import { znodesText } from "../../text/amounts.ts";
-import { readable, shellWord } from "../../text/safe.ts";
+import { znodesText } from "../../base/text/amounts.ts";
+import { readable, shellWord } from "../../base/text/safe.ts";
 import type { CliIo } from "./io.ts";
 import { pointText } from "./moment.ts";
 

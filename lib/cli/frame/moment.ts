@@ -1,9 +1,9 @@
 // Reads and prints a moment of saved data: a zxid, a time, or the newest state.
 
-import type { Point, Target } from "../../backup/contents.ts";
+import type { Point, Target } from "../../tools/backup/contents.ts";
 import { hex, parseId } from "../../base/ids.ts";
 import type { Millis } from "../../ports.ts";
-import { parseDuration } from "../../text/amounts.ts";
+import { parseDuration } from "../../base/text/amounts.ts";
 import { kind } from "./kinds.ts";
 
 export const MOMENT = kind(

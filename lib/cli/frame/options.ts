@@ -2,7 +2,7 @@
 // and gives each value its type.
 
 import { parseArgs } from "@std/cli/parse-args";
-import { completion } from "../../text/nearest.ts";
+import { completion } from "../../base/text/nearest.ts";
 import type { CliIo } from "./io.ts";
 import { type Kind, oneOfText } from "./kinds.ts";
 

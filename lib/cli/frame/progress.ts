@@ -1,7 +1,7 @@
 // Shows on standard error that long work goes on. A terminal gets one line that changes, and a log
 // can get a line every few seconds. Short work prints nothing.
 
-import { numberText } from "../../text/amounts.ts";
+import { numberText } from "../../base/text/amounts.ts";
 import type { CliIo } from "./io.ts";
 
 const FIRST_MS = 1000;

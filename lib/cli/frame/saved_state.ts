@@ -1,7 +1,7 @@
 // What the commands that read saved data share: the option for the logs, and the form of warnings.
 
 import type { Trace } from "../../ports.ts";
-import { readable } from "../../text/safe.ts";
+import { readable } from "../../base/text/safe.ts";
 import type { CliIo } from "./io.ts";
 import type { Options } from "./options.ts";
 

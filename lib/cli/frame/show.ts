@@ -2,15 +2,15 @@
 // it is text, otherwise as base64. The hashes of passwords are hidden unless `showsSecrets`.
 
 import { Buffer } from "node:buffer";
-import { Perm } from "../../auth/acl.ts";
-import { withoutSecret } from "../../auth/secret_ids.ts";
+import { Perm } from "../../server/auth/acl.ts";
+import { withoutSecret } from "../../server/auth/secret_ids.ts";
 import { hex } from "../../base/ids.ts";
 import { parentPath } from "../../client/values.ts";
-import type { Json } from "../../codec/json.ts";
-import type { ACL, StatPersisted } from "../../records/data.ts";
-import type { TreeView } from "../../tree/view.ts";
-import { errorName, opName } from "../../txn/opcodes.ts";
-import { isMove, type Txn, type TxnBody, txnName } from "../../txn/txn.ts";
+import type { Json } from "../../codec/bytes/json.ts";
+import type { ACL, StatPersisted } from "../../codec/records/data.ts";
+import type { TreeView } from "../../server/tree/view.ts";
+import { errorName, opName } from "../../codec/txn/opcodes.ts";
+import { isMove, type Txn, type TxnBody, txnName } from "../../codec/txn/txn.ts";
 
 type JsonObject = { readonly [key: string]: Json };
 

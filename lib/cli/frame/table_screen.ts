@@ -2,7 +2,7 @@
 
 import type { Buffer } from "node:buffer";
 import process from "node:process";
-import { type Frame, TopScreen } from "../../usage/screen.ts";
+import { type Frame, TopScreen } from "../../server/usage/screen.ts";
 import type { CliIo } from "./io.ts";
 import { ENTER, LEAVE, screenRows } from "./screen.ts";
 

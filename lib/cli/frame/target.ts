@@ -3,11 +3,16 @@
 
 import { isFault } from "../../base/errors.ts";
 import { wholePath } from "../../host/system/whole_path.ts";
-import type { Remote } from "../../remote/remote.ts";
-import { findTarget, type Target, USUAL_PORTS, type UsualPorts } from "../../remote/target.ts";
-import { ANSWER_MS } from "../../remote/words.ts";
-import { readable } from "../../text/safe.ts";
-import { hostRemote } from "../../wiring/connect.ts";
+import type { Remote } from "../../tools/remote/remote.ts";
+import {
+  findTarget,
+  type Target,
+  USUAL_PORTS,
+  type UsualPorts,
+} from "../../tools/remote/target.ts";
+import { ANSWER_MS } from "../../tools/remote/words.ts";
+import { readable } from "../../base/text/safe.ts";
+import { hostRemote } from "../../host/wiring/connect.ts";
 import { readLatin1 } from "./config_files.ts";
 import type { CliIo } from "./io.ts";
 import { isSecure, propertiesOf, type Property, saslOf, tlsOf } from "./java_client.ts";

@@ -3,8 +3,8 @@
 
 import { existsSync, readdirSync, statSync } from "node:fs";
 import { resolve } from "node:path";
-import type { Report } from "../../config/entries.ts";
-import type { Asked, Image } from "../../config/images/asked.ts";
+import type { Report } from "../../server/config/entries.ts";
+import type { Asked, Image } from "../../server/config/images/asked.ts";
 import { systemCode } from "../../host/system_errors.ts";
 
 export interface Folders {

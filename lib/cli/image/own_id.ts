@@ -4,7 +4,7 @@
 import { lookup } from "node:dns/promises";
 import { existsSync } from "node:fs";
 import { hostname, networkInterfaces } from "node:os";
-import { parseProperties } from "../../config/properties.ts";
+import { parseProperties } from "../../server/config/properties.ts";
 import { textOrNull } from "../frame/config_files.ts";
 import type { Plan } from "./setup.ts";
 

@@ -12,11 +12,11 @@ import {
   symlinkSync,
   writeFileSync,
 } from "node:fs";
-import { dataFoldersIn } from "../../config/data_folders.ts";
-import { Report } from "../../config/entries.ts";
-import type { Asked, Env } from "../../config/images/asked.ts";
-import { DEFAULTS, judgeUnknown, readVariables } from "../../config/images/variables.ts";
-import { isSecret } from "../../config/secrets.ts";
+import { dataFoldersIn } from "../../server/config/data_folders.ts";
+import { Report } from "../../server/config/entries.ts";
+import type { Asked, Env } from "../../server/config/images/asked.ts";
+import { DEFAULTS, judgeUnknown, readVariables } from "../../server/config/images/variables.ts";
+import { isSecret } from "../../server/config/secrets.ts";
 import { HostDisk } from "../../host/disk/disk.ts";
 import { textOrNull } from "../frame/config_files.ts";
 import type { CliIo } from "../frame/io.ts";

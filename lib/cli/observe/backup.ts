@@ -1,21 +1,21 @@
-// `zkpeer observe --backup DIR`: passes the observer's transactions to a backup (lib/backup). The
+// `zkpeer observe --backup DIR`: passes the observer's transactions to a backup (lib/tools/backup). The
 // observer starts with the newest state of the backup, so the leader sends only what came after it.
 
 import { join } from "node:path";
-import type { ProcessFamily } from "../../admin/prometheus.ts";
-import { BACKUP_PID, hasBegun, historiesOf, readCovers } from "../../backup/histories.ts";
-import { openLosses } from "../../backup/losses.ts";
-import { Recorder, type RecorderOptions } from "../../backup/recorder.ts";
-import { resumeSteps, type Resumption } from "../../backup/resume.ts";
+import type { ProcessFamily } from "../../server/admin/prometheus.ts";
+import { BACKUP_PID, hasBegun, historiesOf, readCovers } from "../../tools/backup/histories.ts";
+import { openLosses } from "../../tools/backup/losses.ts";
+import { Recorder, type RecorderOptions } from "../../tools/backup/recorder.ts";
+import { resumeSteps, type Resumption } from "../../tools/backup/resume.ts";
 import { Fault, isFault } from "../../base/errors.ts";
 import { epochOf, type Zxid } from "../../base/ids.ts";
-import { sourceOf } from "../../feed/peer_source.ts";
+import { sourceOf } from "../../tools/feed/peer_source.ts";
 import { HostDisk } from "../../host/disk/disk.ts";
 import { exitCodeOf } from "../../host/system/process.ts";
-import type { Peer } from "../../peer/peer.ts";
-import type { Txn } from "../../txn/txn.ts";
-import { refuseJavaServerIn } from "../../wiring/java_servers.ts";
-import { finished, written } from "../../wiring/saved_state.ts";
+import type { Peer } from "../../server/peer/peer.ts";
+import type { Txn } from "../../codec/txn/txn.ts";
+import { refuseJavaServerIn } from "../../host/wiring/java_servers.ts";
+import { finished, written } from "../../host/wiring/saved_state.ts";
 import type { View, ViewContext } from "./observation.ts";
 import { type ClaimedFolder, claimedFolder } from "../../host/disk/claimed_folder.ts";
 

@@ -2,9 +2,9 @@
 // changes meanwhile, it begins again.
 
 import { ExitCode } from "../../base/errors.ts";
-import { compareMembers } from "../../observe/comparison.ts";
-import type { Members } from "../../observe/members.ts";
-import type { Peer } from "../../peer/peer.ts";
+import { compareMembers } from "../../tools/observe/comparison.ts";
+import type { Members } from "../../tools/observe/members.ts";
+import type { Peer } from "../../server/peer/peer.ts";
 import type { View, ViewContext } from "./observation.ts";
 
 const CODES = { equal: ExitCode.done, partial: ExitCode.doubt, failed: ExitCode.unexpected };

@@ -5,7 +5,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type ClaimedFolder, claimedFolder } from "../../host/disk/claimed_folder.ts";
-import { refuseJavaServerIn } from "../../wiring/java_servers.ts";
+import { refuseJavaServerIn } from "../../host/wiring/java_servers.ts";
 
 /** Marks the folder of an observer, and contains the id of the process that uses it now. */
 const OWNER = "observer.pid";

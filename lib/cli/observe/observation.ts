@@ -4,25 +4,25 @@
 
 import process from "node:process";
 import { clearTimeout, setTimeout } from "node:timers";
-import type { ProcessFamily } from "../../admin/prometheus.ts";
+import type { ProcessFamily } from "../../server/admin/prometheus.ts";
 import { addressText } from "../../base/address.ts";
 import { Fault, isFault } from "../../base/errors.ts";
 import { hex, type Zxid } from "../../base/ids.ts";
-import type { Config } from "../../config/config.ts";
+import type { Config } from "../../server/config/config.ts";
 import { exitCodeOf, exitWithin } from "../../host/system/process.ts";
 import { onQuitSignal } from "../../host/system/harmless_signals.ts";
-import type { Guest } from "../../peer/guest/guest.ts";
-import { GUEST_SID } from "../../peer/guest/ids.ts";
-import { STATE_TEXT, stateOf } from "../../peer/operators/state_report.ts";
-import { Peer } from "../../peer/peer.ts";
-import type { PeerPorts } from "../../peer/peer.ts";
-import type { Txn } from "../../txn/txn.ts";
-import { hostPorts } from "../../wiring/host_ports.ts";
+import type { Guest } from "../../server/peer/guest/guest.ts";
+import { GUEST_SID } from "../../server/peer/guest/ids.ts";
+import { STATE_TEXT, stateOf } from "../../server/peer/operators/state_report.ts";
+import { Peer } from "../../server/peer/peer.ts";
+import type { PeerPorts } from "../../server/peer/peer.ts";
+import type { Txn } from "../../codec/txn/txn.ts";
+import { hostPorts } from "../../host/wiring/host_ports.ts";
 import type { CliIo } from "../frame/io.ts";
 import { Log } from "../frame/log.ts";
-import type { LogLevels } from "../../config/log_levels.ts";
-import type { Admission } from "../../observe/admission.ts";
-import type { MetricsKeeper } from "../../observe/metrics_keeper.ts";
+import type { LogLevels } from "../../server/config/log_levels.ts";
+import type { Admission } from "../../tools/observe/admission.ts";
+import type { MetricsKeeper } from "../../tools/observe/metrics_keeper.ts";
 
 /** Joining a healthy ensemble takes well under a second. */
 const JOIN_HINT_MS = 15_000;

@@ -5,10 +5,10 @@
 import { existsSync, statSync } from "node:fs";
 import process from "node:process";
 import { assert } from "../../base/assert.ts";
-import { globToRegExp } from "../../capture/output/criteria.ts";
+import { globToRegExp } from "../../tools/capture/output/criteria.ts";
 import { wholePath } from "../../host/system/whole_path.ts";
-import type { Members } from "../../observe/members.ts";
-import { MetricsKeeper } from "../../observe/metrics_keeper.ts";
+import type { Members } from "../../tools/observe/members.ts";
+import { MetricsKeeper } from "../../tools/observe/metrics_keeper.ts";
 import { command, Refusal } from "../frame/command.ts";
 import type { CliIo } from "../frame/io.ts";
 import { parse } from "../frame/options.ts";

@@ -2,10 +2,10 @@
 
 import { parseAddress } from "../../base/address.ts";
 import { parseId } from "../../base/ids.ts";
-import { CATCH_UP_MAX } from "../../peer/guest/gap.ts";
+import { CATCH_UP_MAX } from "../../server/peer/guest/gap.ts";
 import type { Address } from "../../ports.ts";
-import { parsePlaces, USUAL_PORTS } from "../../remote/target.ts";
-import { parseDuration, parseSize } from "../../text/amounts.ts";
+import { parsePlaces, USUAL_PORTS } from "../../tools/remote/target.ts";
+import { parseDuration, parseSize } from "../../base/text/amounts.ts";
 import {
   type Kind,
   kind,

@@ -3,18 +3,18 @@
 
 import { isFault } from "../../base/errors.ts";
 import { splitRoot } from "../../client/root.ts";
-import type { Config } from "../../config/config.ts";
+import type { Config } from "../../server/config/config.ts";
 import { HostNetwork } from "../../host/net/network.ts";
 import { ANONYMOUS_TLS } from "../../host/tls/anonymous.ts";
-import { Admission, admitsAnonymous } from "../../observe/admission.ts";
-import { memberLinesFrom } from "../../observe/member_lines.ts";
-import { Members } from "../../observe/members.ts";
-import { guestConfig, refused, servesOnlyTls } from "../../peer/guest/config.ts";
+import { Admission, admitsAnonymous } from "../../tools/observe/admission.ts";
+import { memberLinesFrom } from "../../tools/observe/member_lines.ts";
+import { Members } from "../../tools/observe/members.ts";
+import { guestConfig, refused, servesOnlyTls } from "../../server/peer/guest/config.ts";
 import type { Address } from "../../ports.ts";
-import { type Remote, usesTls } from "../../remote/remote.ts";
-import { memberLines, parsePlaces, USUAL_PORTS } from "../../remote/target.ts";
-import { hostRemote } from "../../wiring/connect.ts";
-import { startComplaints } from "../../wiring/start_check.ts";
+import { type Remote, usesTls } from "../../tools/remote/remote.ts";
+import { memberLines, parsePlaces, USUAL_PORTS } from "../../tools/remote/target.ts";
+import { hostRemote } from "../../host/wiring/connect.ts";
+import { startComplaints } from "../../host/wiring/start_check.ts";
 import { Refusal } from "../frame/command.ts";
 import { readLatin1 } from "../frame/config_files.ts";
 import type { CliIo } from "../frame/io.ts";

@@ -1,9 +1,9 @@
 // The status lines of `zkpeer observe`: how many writes a second an ensemble commits, by kind.
 
 import { clearInterval, setInterval } from "node:timers";
-import { WriteCounter } from "../../observe/write_counter.ts";
-import type { Peer } from "../../peer/peer.ts";
-import type { Txn } from "../../txn/txn.ts";
+import { WriteCounter } from "../../tools/observe/write_counter.ts";
+import type { Peer } from "../../server/peer/peer.ts";
+import type { Txn } from "../../codec/txn/txn.ts";
 import type { View, ViewContext } from "./observation.ts";
 
 export class StatusView implements View {

@@ -4,21 +4,21 @@
 import { clearInterval, clearTimeout, setInterval, setTimeout } from "node:timers";
 import { addressText } from "../../base/address.ts";
 import { hex } from "../../base/ids.ts";
-import { Activity } from "../../observe/activity.ts";
+import { Activity } from "../../tools/observe/activity.ts";
 import {
   type EnsembleFacts,
   frameOf,
   type ObservedFrame,
   plainLines,
-} from "../../observe/top_screen.ts";
-import type { Peer } from "../../peer/peer.ts";
-import type { Txn } from "../../txn/txn.ts";
-import type { Members } from "../../observe/members.ts";
-import { clientsOf } from "../../remote/facts.ts";
-import { askMember } from "../../remote/words.ts";
+} from "../../tools/observe/top_screen.ts";
+import type { Peer } from "../../server/peer/peer.ts";
+import type { Txn } from "../../codec/txn/txn.ts";
+import type { Members } from "../../tools/observe/members.ts";
+import { clientsOf } from "../../tools/remote/facts.ts";
+import { askMember } from "../../tools/remote/words.ts";
 import type { Instant } from "../../ports.ts";
-import type { StateReport } from "../../usage/state/report.ts";
-import { SLICE_WORK, TreeState } from "../../usage/state/tree_state.ts";
+import type { StateReport } from "../../server/usage/state/report.ts";
+import { SLICE_WORK, TreeState } from "../../server/usage/state/tree_state.ts";
 import type { CliIo } from "../frame/io.ts";
 import { TableScreen } from "../frame/table_screen.ts";
 import type { View, ViewContext } from "./observation.ts";

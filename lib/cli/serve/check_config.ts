@@ -3,10 +3,10 @@
 
 import { listenerText } from "../../base/address.ts";
 import { ExitCode } from "../../base/errors.ts";
-import { type Config, configText, type Effective } from "../../config/config.ts";
-import { isSecret } from "../../config/secrets.ts";
-import { columns } from "../../text/table.ts";
-import { isDoubt } from "../../wiring/start_check.ts";
+import { type Config, configText, type Effective } from "../../server/config/config.ts";
+import { isSecret } from "../../server/config/secrets.ts";
+import { columns } from "../../base/text/table.ts";
+import { isDoubt } from "../../host/wiring/start_check.ts";
 import { coloursFor } from "../frame/colour.ts";
 import { printComplaints } from "../frame/config_files.ts";
 import type { CliIo } from "../frame/io.ts";

@@ -1,19 +1,19 @@
 // Names the commands that the running server gives to some caller, and zkpeer would refuse. A running
 // server whose AdminServer does not answer is taken to give them all.
 
-import { allowedWords } from "../../admin/four_letter.ts";
-import { type Reach, whyHidden, whyShutOut } from "../../admin/hiding.ts";
-import { Perm } from "../../auth/mod.ts";
+import { allowedWords } from "../../server/admin/four_letter.ts";
+import { type Reach, whyHidden, whyShutOut } from "../../server/admin/hiding.ts";
+import { Perm } from "../../server/auth/mod.ts";
 import { addressText, isAnyHost, isLoopback } from "../../base/address.ts";
-import type { Config } from "../../config/config.ts";
-import { compareVersions } from "../../launch/java.ts";
-import { authOptions, clientPortsAt } from "../../peer/settings.ts";
+import type { Config } from "../../server/config/config.ts";
+import { compareVersions } from "../../host/launch/java.ts";
+import { authOptions, clientPortsAt } from "../../server/peer/settings.ts";
 import type { Address, Millis } from "../../ports.ts";
-import { askAdmin } from "../../remote/words.ts";
-import { ROOT } from "../../tree/nodes.ts";
-import type { Tree } from "../../tree/tree.ts";
-import { hostRemote } from "../../wiring/connect.ts";
-import type { Running } from "../../wiring/running_server.ts";
+import { askAdmin } from "../../tools/remote/words.ts";
+import { ROOT } from "../../server/tree/nodes.ts";
+import type { Tree } from "../../server/tree/tree.ts";
+import { hostRemote } from "../../host/wiring/connect.ts";
+import type { Running } from "../../host/wiring/running_server.ts";
 
 type Closing = readonly [what: string, why: string];
 

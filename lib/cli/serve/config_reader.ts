@@ -7,7 +7,7 @@ import { type FileHandle, open } from "node:fs/promises";
 import { isAbsolute } from "node:path";
 import process from "node:process";
 import { Fault } from "../../base/errors.ts";
-import type { ConfigInput, ConfigResult } from "../../config/config.ts";
+import type { ConfigInput, ConfigResult } from "../../server/config/config.ts";
 import type { FileCalls } from "../../host/disk/file_calls.ts";
 import { pooledCallsOf } from "../../host/disk/pool.ts";
 import { call, type FileSteps, runLater, withFile } from "../../host/disk/steps.ts";

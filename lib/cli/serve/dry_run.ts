@@ -4,25 +4,25 @@
 import { ExitCode } from "../../base/errors.ts";
 import { hex } from "../../base/ids.ts";
 import { VERSION } from "../../base/version.ts";
-import type { Config } from "../../config/config.ts";
+import type { Config } from "../../server/config/config.ts";
 import { tuneEngine } from "../../host/system/engine.ts";
 import { memoryLimit, memorySource } from "../../host/system/memory_limit.ts";
 import { wholePath } from "../../host/system/whole_path.ts";
 import type { Trace } from "../../ports.ts";
-import { numberText, sizeText } from "../../text/amounts.ts";
-import { readable } from "../../text/safe.ts";
-import { columns } from "../../text/table.ts";
-import { growthComplaints } from "../../wiring/growth_check.ts";
-import { nameFindings } from "../../wiring/name_check.ts";
-import { type Loaded, rehearse } from "../../wiring/rehearsal.ts";
+import { numberText, sizeText } from "../../base/text/amounts.ts";
+import { readable } from "../../base/text/safe.ts";
+import { columns } from "../../base/text/table.ts";
+import { growthComplaints } from "../../host/wiring/growth_check.ts";
+import { nameFindings } from "../../host/wiring/name_check.ts";
+import { type Loaded, rehearse } from "../../host/wiring/rehearsal.ts";
 import {
   listenersBeside,
   removedLogComplaints,
   type Running,
   runningOn,
-} from "../../wiring/running_server.ts";
-import { isEpochStart, type Served, servedAt } from "../../wiring/served_data.ts";
-import { isDoubt } from "../../wiring/start_check.ts";
+} from "../../host/wiring/running_server.ts";
+import { isEpochStart, type Served, servedAt } from "../../host/wiring/served_data.ts";
+import { isDoubt } from "../../host/wiring/start_check.ts";
 import { printComplaints } from "../frame/config_files.ts";
 import type { CliIo } from "../frame/io.ts";
 import { warningsTo } from "../frame/saved_state.ts";

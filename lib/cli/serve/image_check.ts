@@ -2,10 +2,10 @@
 // container that skips it, or that has its own zoo.cfg, would run alone, or open and in the clear.
 
 import { ExitCode } from "../../base/errors.ts";
-import type { Complaint, Config } from "../../config/config.ts";
-import { howToSet, Report } from "../../config/entries.ts";
-import { type Asked, memberCount } from "../../config/images/asked.ts";
-import { readVariables } from "../../config/images/variables.ts";
+import type { Complaint, Config } from "../../server/config/config.ts";
+import { howToSet, Report } from "../../server/config/entries.ts";
+import { type Asked, memberCount } from "../../server/config/images/asked.ts";
+import { readVariables } from "../../server/config/images/variables.ts";
 import { textOrNull } from "../frame/config_files.ts";
 import type { CliIo } from "../frame/io.ts";
 

@@ -2,10 +2,10 @@
 // For each such default, a rehearsal names the setting that makes both equal. The facts are in
 // operations.md 1.8 and tls-sasl.md 2, 3 and 6.
 
-import type { Config } from "../../config/config.ts";
-import { keyNamed } from "../../config/keys_access.ts";
-import { compareVersions } from "../../launch/java.ts";
-import { clientsUseTls, hasNoKeyForNames, membersUseTls } from "../../wiring/tls_settings.ts";
+import type { Config } from "../../server/config/config.ts";
+import { keyNamed } from "../../server/config/keys_access.ts";
+import { compareVersions } from "../../host/launch/java.ts";
+import { clientsUseTls, hasNoKeyForNames, membersUseTls } from "../../host/wiring/tls_settings.ts";
 import { type Loss, valueIn, type Weight } from "./losses.ts";
 
 /** The last release of each line whose keys and defaults were compared with ours. */

@@ -4,17 +4,17 @@
 
 import { existsSync } from "node:fs";
 import { dirname, join } from "node:path";
-import type { Config } from "../../config/config.ts";
-import { utf8Text } from "../../config/encoding.ts";
-import { fileEntries, howToSet, Report } from "../../config/entries.ts";
-import { JDK_TLS } from "../../config/flag_settings.ts";
-import { flagWords, readFlags, withFiles } from "../../config/jvm_flags.ts";
-import { protectionOf } from "../../config/protections.ts";
-import { isSecurity, keepsOut, letsIn } from "../../config/security_names.ts";
-import { type Key, shown } from "../../config/values.ts";
+import type { Config } from "../../server/config/config.ts";
+import { utf8Text } from "../../server/config/encoding.ts";
+import { fileEntries, howToSet, Report } from "../../server/config/entries.ts";
+import { JDK_TLS } from "../../server/config/flag_settings.ts";
+import { flagWords, readFlags, withFiles } from "../../server/config/jvm_flags.ts";
+import { protectionOf } from "../../server/config/protections.ts";
+import { isSecurity, keepsOut, letsIn } from "../../server/config/security_names.ts";
+import { type Key, shown } from "../../server/config/values.ts";
 import { procText } from "../../host/system/proc.ts";
 import { wordsOf } from "../../host/system/processes.ts";
-import { fileOfProcess } from "../../wiring/java_servers.ts";
+import { fileOfProcess } from "../../host/wiring/java_servers.ts";
 import { readLatin1 } from "../frame/config_files.ts";
 import type { CliIo } from "../frame/io.ts";
 

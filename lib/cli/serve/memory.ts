@@ -9,7 +9,7 @@ import {
   memorySource,
 } from "../../host/system/memory_limit.ts";
 import type { Trace } from "../../ports.ts";
-import { limitsFor } from "../../server/limits.ts";
+import { limitsFor } from "../../server/requests/limits.ts";
 import type { ServeOptions } from "./options.ts";
 
 export function settleMemory(

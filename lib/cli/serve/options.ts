@@ -11,7 +11,7 @@ import {
   type Override,
   standaloneArguments,
   WITHOUT_FILE,
-} from "../../config/config.ts";
+} from "../../server/config/config.ts";
 import { untouchedDisk } from "../../host/disk/untouched_disk.ts";
 import { wholePath } from "../../host/system/whole_path.ts";
 import {
@@ -23,8 +23,8 @@ import {
 import type { CliIo } from "../frame/io.ts";
 import { LOG_LEVELS, oneOf } from "../frame/kinds.ts";
 import type { Options, Syntax, Values } from "../frame/options.ts";
-import { folderComplaints } from "../../wiring/folder_check.ts";
-import { startComplaints } from "../../wiring/start_check.ts";
+import { folderComplaints } from "../../host/wiring/folder_check.ts";
+import { startComplaints } from "../../host/wiring/start_check.ts";
 import { ConfigReader, type FileAccess } from "./config_reader.ts";
 import { imageComplaints } from "./image_check.ts";
 import type { LogFormat } from "../frame/log.ts";

@@ -3,7 +3,7 @@
 
 import { addressText } from "../../base/address.ts";
 import { Fault } from "../../base/errors.ts";
-import type { Config, HostPort } from "../../config/config.ts";
+import type { Config, HostPort } from "../../server/config/config.ts";
 import { ALL_IPV4 } from "../../host/net/any_host.ts";
 import { covers, hasIpv6, wouldListen } from "../../host/net/listeners.ts";
 import { procText } from "../../host/system/proc.ts";
@@ -12,7 +12,7 @@ import {
   electionAddresses,
   observerMasterAddresses,
   quorumAddresses,
-} from "../../peer/settings.ts";
+} from "../../server/peer/settings.ts";
 import type { Address } from "../../ports.ts";
 import type { Loss } from "./losses.ts";
 

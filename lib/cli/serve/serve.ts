@@ -23,21 +23,21 @@ import {
 import { hostProcessor } from "../../host/system/processor.ts";
 import { checkSystem } from "../../host/system/runtime.ts";
 import { onToolFailure } from "../../host/system/tools.ts";
-import { notOurs } from "../../peer/links/clients.ts";
-import { complaintText, type Config, type HostPort } from "../../config/config.ts";
-import { levelsOf } from "../../config/log_levels.ts";
-import type { ConfigSource } from "../../peer/operators/reload.ts";
-import { auditOf } from "../../peer/operators/audit.ts";
-import { STATE_TEXT, stateOf } from "../../peer/operators/state_report.ts";
-import { Peer } from "../../peer/peer.ts";
+import { notOurs } from "../../server/peer/links/clients.ts";
+import { complaintText, type Config, type HostPort } from "../../server/config/config.ts";
+import { levelsOf } from "../../server/config/log_levels.ts";
+import type { ConfigSource } from "../../server/peer/operators/reload.ts";
+import { auditOf } from "../../server/peer/operators/audit.ts";
+import { STATE_TEXT, stateOf } from "../../server/peer/operators/state_report.ts";
+import { Peer } from "../../server/peer/peer.ts";
 import type { Trace } from "../../ports.ts";
-import { versionDirs } from "../../store/data_dirs.ts";
-import { inUseBy, javaServerOn } from "../../wiring/java_servers.ts";
-import { logLoopback, loopbackComplaints } from "../../wiring/loopback_check.ts";
+import { versionDirs } from "../../server/store/data_dirs.ts";
+import { inUseBy, javaServerOn } from "../../host/wiring/java_servers.ts";
+import { logLoopback, loopbackComplaints } from "../../host/wiring/loopback_check.ts";
 import { command } from "../frame/command.ts";
 import { checkConfig } from "./check_config.ts";
-import { dirsOfConfig } from "../../wiring/folder_check.ts";
-import { hostPorts } from "../../wiring/host_ports.ts";
+import { dirsOfConfig } from "../../host/wiring/folder_check.ts";
+import { hostPorts } from "../../host/wiring/host_ports.ts";
 import type { CliIo } from "../frame/io.ts";
 import { Log } from "../frame/log.ts";
 import { withLogFile } from "./log_file.ts";
@@ -182,8 +182,8 @@ async function javaServerFault(options: ServeOptions, cwd: string): Promise<Faul
   const server = javaServerOn(dirs);
   if (server !== null) return inUseBy(server);
   if (options.replacedClient === null) return null;
-  const { inUseAt }: typeof import("../../wiring/folder_user.ts") = await import(
-    "../../wiring/folder_user.ts" as string
+  const { inUseAt }: typeof import("../../host/wiring/folder_user.ts") = await import(
+    "../../host/wiring/folder_user.ts" as string
   );
   const fault = await inUseAt(options.replacedClient, dirs);
   return fault && (folderInUse(options.config) ?? fault);

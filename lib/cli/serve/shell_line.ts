@@ -3,7 +3,7 @@
 import { relative } from "node:path";
 import process from "node:process";
 import { addressText, isAnyHost } from "../../base/address.ts";
-import type { Config } from "../../config/config.ts";
+import type { Config } from "../../server/config/config.ts";
 import type { CliIo } from "../frame/io.ts";
 
 export function shellLine({ client }: Config, port: number, io: CliIo): string {

@@ -4,10 +4,10 @@
 // config/misspellings.ts.
 
 import { ExitCode } from "../../base/errors.ts";
-import type { Complaint } from "../../config/config.ts";
-import { isUnknownSecurityFlag } from "../../config/flag_settings.ts";
-import { mayConcernSecurity } from "../../config/security_names.ts";
-import { clientsUseTls, membersUseTls } from "../../wiring/tls_settings.ts";
+import type { Complaint } from "../../server/config/config.ts";
+import { isUnknownSecurityFlag } from "../../server/config/flag_settings.ts";
+import { mayConcernSecurity } from "../../server/config/security_names.ts";
+import { clientsUseTls, membersUseTls } from "../../host/wiring/tls_settings.ts";
 import type { ServeOptions } from "./options.ts";
 
 /** A key of zoo.cfg and the flag with `zookeeper.` before it are one setting. */

@@ -2,10 +2,10 @@
 
 import { setImmediate } from "node:timers/promises";
 import type { ZkClient } from "../../client/client.ts";
-import type { Stat } from "../../records/data.ts";
+import type { Stat } from "../../codec/records/data.ts";
 import type { Kind } from "../frame/kinds.ts";
 import { read } from "../frame/options.ts";
-import { znodesText } from "../../text/amounts.ts";
+import { znodesText } from "../../base/text/amounts.ts";
 import { Failure } from "./failure.ts";
 import { statJson, statLines } from "./formats.ts";
 import { checkPath, withoutLastSlash } from "./paths.ts";

@@ -1,7 +1,7 @@
 // What the Tab key offers: commands, their options, and the paths of znodes.
 
 import { childPath } from "../../client/values.ts";
-import { znodesText } from "../../text/amounts.ts";
+import { znodesText } from "../../base/text/amounts.ts";
 import { failureOf } from "./failure.ts";
 import { COMMANDS, flagsOf } from "./interpreter.ts";
 import { escaped, withoutLastSlash } from "./paths.ts";

@@ -4,10 +4,10 @@
 import * as z from "zod/mini";
 import { bytesOf } from "../../client/arguments.ts";
 import { type Acl, parentPath, type Znode } from "../../client/values.ts";
-import { readJson } from "../../text/json.ts";
-import { readableJson } from "../../text/safe.ts";
-import { validatePath } from "../../tree/paths.ts";
-import { counterOf } from "../../undo/live.ts";
+import { readJson } from "../../base/text/json.ts";
+import { readableJson } from "../../base/text/safe.ts";
+import { validatePath } from "../../server/tree/paths.ts";
+import { counterOf } from "../../tools/undo/live.ts";
 import { Failure } from "./failure.ts";
 import { aclJson, aclOfJson, dataJson, fromBase64 } from "./formats.ts";
 

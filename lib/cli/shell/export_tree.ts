@@ -1,8 +1,8 @@
-// Makes the saved znodes that lib/undo writes from those of an export.
+// Makes the saved znodes that lib/tools/undo writes from those of an export.
 
 import { type Acl, childPath, OPEN_ACL, parentPath } from "../../client/values.ts";
-import { isSequential } from "../../tree/paths.ts";
-import { newSaved, type Saved } from "../../undo/saved.ts";
+import { isSequential } from "../../server/tree/paths.ts";
+import { newSaved, type Saved } from "../../tools/undo/saved.ts";
 import type { Exported } from "./export_file.ts";
 
 /**

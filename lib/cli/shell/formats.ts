@@ -1,11 +1,11 @@
 // Stats, access lists and data as zkCli prints and reads them, and as JSON.
 
 import { Buffer, isUtf8 } from "node:buffer";
-import { Perm } from "../../auth/acl.ts";
+import { Perm } from "../../server/auth/acl.ts";
 import { toHex } from "../../base/hex_bytes.ts";
 import { hex } from "../../base/ids.ts";
 import { type Acl, textOf } from "../../client/values.ts";
-import type { Stat } from "../../records/data.ts";
+import type { Stat } from "../../codec/records/data.ts";
 
 export const statLines = (stat: Stat): string[] => [
   `cZxid = ${hex(stat.czxid)}`,

@@ -2,9 +2,9 @@
 
 import { onAbort } from "../../client/async/abort.ts";
 import { ZkError } from "../../client/errors.ts";
-import { completion } from "../../text/nearest.ts";
-import { columns, wrapped } from "../../text/table.ts";
-import { ErrorCode } from "../../txn/opcodes.ts";
+import { completion } from "../../base/text/nearest.ts";
+import { columns, wrapped } from "../../base/text/table.ts";
+import { ErrorCode } from "../../codec/txn/opcodes.ts";
 import { Call, type ShellCommand, type ShellCommands } from "./call.ts";
 import { EXPLORE } from "./commands/explore.ts";
 import { exportTree } from "./commands/export.ts";

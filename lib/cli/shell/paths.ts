@@ -2,8 +2,8 @@
 // znode, and with escapes for characters that a terminal cannot show.
 
 import { posix } from "node:path";
-import { readable } from "../../text/safe.ts";
-import { validatePath } from "../../tree/paths.ts";
+import { readable } from "../../base/text/safe.ts";
+import { validatePath } from "../../server/tree/paths.ts";
 import { Failure } from "./failure.ts";
 
 export function checkPath(path: string): void {

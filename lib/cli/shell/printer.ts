@@ -2,8 +2,8 @@
 // A pipe gets the text unchanged, as from zkCli.
 
 import { setImmediate } from "node:timers";
-import { fitted, readable, readableJson } from "../../text/safe.ts";
-import { errorName } from "../../txn/opcodes.ts";
+import { fitted, readable, readableJson } from "../../base/text/safe.ts";
+import { errorName } from "../../codec/txn/opcodes.ts";
 import type { CliIo } from "../frame/io.ts";
 import { Exit, Failure } from "./failure.ts";
 

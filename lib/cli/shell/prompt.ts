@@ -3,7 +3,7 @@
 import process from "node:process";
 import { createInterface } from "node:readline";
 import { onAbort } from "../../client/async/abort.ts";
-import { fitted, readable } from "../../text/safe.ts";
+import { fitted, readable } from "../../base/text/safe.ts";
 import { complete, type Offers } from "./completion.ts";
 import { HISTORY_MAX, HistoryFile } from "./history_file.ts";
 import { awaitConnection, runLine } from "./interpreter.ts";

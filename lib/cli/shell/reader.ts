@@ -3,12 +3,12 @@
 import type { ZkClient } from "../../client/client.ts";
 import { ZkError } from "../../client/errors.ts";
 import type { Acl, Znode } from "../../client/values.ts";
-import { Input } from "../../codec/input.ts";
-import { Output } from "../../codec/output.ts";
-import { readStat, type Stat } from "../../records/data.ts";
-import { STAT_SIZE, type Znode as StoredZnode } from "../../tree/nodes.ts";
-import type { TreeView } from "../../tree/view.ts";
-import { ErrorCode } from "../../txn/opcodes.ts";
+import { Input } from "../../codec/bytes/input.ts";
+import { Output } from "../../codec/bytes/output.ts";
+import { readStat, type Stat } from "../../codec/records/data.ts";
+import { STAT_SIZE, type Znode as StoredZnode } from "../../server/tree/nodes.ts";
+import type { TreeView } from "../../server/tree/view.ts";
+import { ErrorCode } from "../../codec/txn/opcodes.ts";
 
 export interface Reader {
   get(path: string): Promise<Znode>;

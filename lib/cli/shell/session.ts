@@ -6,8 +6,8 @@ import type { ClientOptions, ZkClient } from "../../client/client.ts";
 import { PathRoot } from "../../client/root.ts";
 import type { SessionState } from "../../client/session.ts";
 import { lossText } from "../../client/session_link.ts";
-import { clientOf } from "../../remote/remote.ts";
-import type { Target } from "../../remote/target.ts";
+import { clientOf } from "../../tools/remote/remote.ts";
+import type { Target } from "../../tools/remote/target.ts";
 
 export interface SessionSettings {
   readonly timeoutMs: number;

@@ -5,7 +5,7 @@ import { basename } from "node:path";
 import { Fault } from "../../base/errors.ts";
 import { hex } from "../../base/ids.ts";
 import { exitCodeOfSignal } from "../../host/system/process.ts";
-import { readState } from "../../wiring/saved_state.ts";
+import { readState } from "../../host/wiring/saved_state.ts";
 import { SESSION_OPTIONS, sessionTarget } from "../frame/client_config.ts";
 import { type Command, command, type Definition, Refusal } from "../frame/command.ts";
 import type { CliIo } from "../frame/io.ts";

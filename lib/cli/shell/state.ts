@@ -3,7 +3,7 @@
 
 import { hex } from "../../base/ids.ts";
 import type { ZkClient } from "../../client/client.ts";
-import type { Target } from "../../remote/target.ts";
+import type { Target } from "../../tools/remote/target.ts";
 import type { CliIo } from "../frame/io.ts";
 import { Failure } from "./failure.ts";
 import { absolute, unescaped } from "./paths.ts";

@@ -2,9 +2,9 @@
 
 import { nullOn } from "../../client/errors.ts";
 import { childPath } from "../../client/values.ts";
-import { type Visit, walk } from "../../remote/walk.ts";
-import { ErrorCode } from "../../txn/opcodes.ts";
-import { znodesText } from "../../text/amounts.ts";
+import { type Visit, walk } from "../../tools/remote/walk.ts";
+import { ErrorCode } from "../../codec/txn/opcodes.ts";
+import { znodesText } from "../../base/text/amounts.ts";
 import type { Call } from "./call.ts";
 import { Failure } from "./failure.ts";
 

@@ -1,10 +1,10 @@
 // The text of `zkpeer status`: the table of members, then the verdict with what to do.
 
-import type { MemberStatus, Status } from "../../admin/status.ts";
-import { sizeText } from "../../text/amounts.ts";
-import type { Paint, Palette } from "../../text/palette.ts";
-import { fitted, readable, widthOf } from "../../text/safe.ts";
-import { wrapped } from "../../text/table.ts";
+import type { MemberStatus, Status } from "../../server/admin/status.ts";
+import { sizeText } from "../../base/text/amounts.ts";
+import type { Paint, Palette } from "../../base/text/palette.ts";
+import { fitted, readable, widthOf } from "../../base/text/safe.ts";
+import { wrapped } from "../../base/text/table.ts";
 
 const CELLS: Readonly<Record<string, (member: MemberStatus) => string | number | null>> = {
   member: ({ id, address }) => id ?? address,

@@ -2,13 +2,13 @@
 
 import process from "node:process";
 import { setTimeout as wait } from "node:timers/promises";
-import { mayStop, type StopAnswer } from "../../admin/health.ts";
-import type { Sight } from "../../admin/sight.ts";
-import { type Status, statusOf } from "../../admin/status.ts";
-import { skippedChecks, type Unknown } from "../../admin/unknowns.ts";
+import { mayStop, type StopAnswer } from "../../server/admin/health.ts";
+import type { Sight } from "../../server/admin/sight.ts";
+import { type Status, statusOf } from "../../server/admin/status.ts";
+import { skippedChecks, type Unknown } from "../../server/admin/unknowns.ts";
 import type { Sid } from "../../base/ids.ts";
-import { Monitor, TESTS_MS } from "../../remote/monitor.ts";
-import { readableJson } from "../../text/safe.ts";
+import { Monitor, TESTS_MS } from "../../tools/remote/monitor.ts";
+import { readableJson } from "../../base/text/safe.ts";
 import { coloursFor } from "../frame/colour.ts";
 import { command, Refusal } from "../frame/command.ts";
 import type { CliIo } from "../frame/io.ts";

@@ -1,8 +1,8 @@
 // A copy of a subtree that follows the servers. One recursive watch names the znodes to read again.
 // When events may have been missed, the whole subtree is read again and compared.
 
-import { nameOf } from "../../tree/paths.ts";
-import { ErrorCode } from "../../txn/opcodes.ts";
+import { nameOf } from "../../server/tree/paths.ts";
+import { ErrorCode } from "../../codec/txn/opcodes.ts";
 import { check, FUNCTION } from "../arguments.ts";
 import { onAbort } from "../async/abort.ts";
 import { Listeners } from "../async/listeners.ts";

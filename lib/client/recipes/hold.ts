@@ -7,7 +7,7 @@
 
 import type { SessionId } from "../../base/ids.ts";
 import type { Millis } from "../../ports.ts";
-import { ErrorCode } from "../../txn/opcodes.ts";
+import { ErrorCode } from "../../codec/txn/opcodes.ts";
 import { abortable, onAbort } from "../async/abort.ts";
 import { ZkError } from "../errors.ts";
 import { part } from "../parts.ts";

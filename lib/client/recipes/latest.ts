@@ -1,7 +1,7 @@
 // Streams of the latest data or children of one znode. They use only watches that fire once, so
 // they work with every release.
 
-import { ErrorCode } from "../../txn/opcodes.ts";
+import { ErrorCode } from "../../codec/txn/opcodes.ts";
 import { Queue, type Stream } from "../async/queue.ts";
 import { nullOn } from "../errors.ts";
 import { exists, type Read } from "../requests.ts";

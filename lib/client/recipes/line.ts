@@ -5,8 +5,8 @@
 // LeaderLatch.
 
 import { present } from "../../base/assert.ts";
-import { nameOf } from "../../tree/paths.ts";
-import { ErrorCode } from "../../txn/opcodes.ts";
+import { nameOf } from "../../server/tree/paths.ts";
+import { ErrorCode } from "../../codec/txn/opcodes.ts";
 import type { Connection } from "../connection.ts";
 import { nullOn, ZkError } from "../errors.ts";
 import { getChildren, getData, remove } from "../requests.ts";

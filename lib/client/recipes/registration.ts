@@ -1,7 +1,7 @@
 // An ephemeral znode that is created again whenever it is gone, as service discovery needs it. A
 // znode of another session is never changed: the registration waits until that one is gone.
 
-import { ErrorCode, OpCode } from "../../txn/opcodes.ts";
+import { ErrorCode, OpCode } from "../../codec/txn/opcodes.ts";
 import { bytesOf } from "../arguments.ts";
 import { abortable, onAbort } from "../async/abort.ts";
 import { isZkError, nullOn, PASSING_ERRORS, throwAtCaller, ZkError } from "../errors.ts";

@@ -91,7 +91,7 @@ setting() {
     [[ -r $file && -z $value && -z $(as_written dataDir "$file") ]]; then
     value=$("$zkpeer" --data-folder "$1" "$file")
   fi
-  # The server removes quotes, unless it has run in a folder of that name (lib/config/paths.ts).
+  # The server removes quotes, unless it has run in a folder of that name (lib/server/config/paths.ts).
   if [[ ($value == \"?*\" || $value == \'?*\') && ! -e $value/myid && ! -e $value/version-2 ]]; then
     value=${value:1:-1}
   fi

@@ -1,5 +1,5 @@
 // An HTTP/1.1 server for operators, above the same links as the other ports. node:http reads and
-// writes the messages, and lib/admin decides what they mean. Headers and times are limited here,
+// writes the messages, and lib/server/admin decides what they mean. Headers and times are limited here,
 // because anybody may be able to reach this port.
 
 import { AsyncResource } from "node:async_hooks";

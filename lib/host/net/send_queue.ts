@@ -1,5 +1,5 @@
 // The bytes of a link that wait behind a write. Short chunks are joined in memory of this queue.
-// Each would otherwise keep the block that it shares with other links (codec/blocks.ts), so a
+// Each would otherwise keep the block that it shares with other links (codec/bytes/blocks.ts), so a
 // reader that stops would cost up to 64 KiB for each event of 34 bytes.
 
 import { concat } from "@std/bytes";

@@ -11,11 +11,16 @@ import { createSecureContext, getCiphers, type SecureContext } from "node:tls";
 import type { CertificateLife } from "../../base/certificate_life.ts";
 import { Fault } from "../../base/errors.ts";
 import type { Millis, Trace } from "../../ports.ts";
-import { type Certificate, keyWeakness, type Side, useProblem } from "../../tls/certificate.ts";
-import { decideChain } from "../../tls/chain.ts";
-import { opensslCipher } from "../../tls/ciphers.ts";
-import { pemText } from "../../tls/pem.ts";
-import { pemRemarks, type PemUse } from "../../tls/pem_certificates.ts";
+import {
+  type Certificate,
+  keyWeakness,
+  type Side,
+  useProblem,
+} from "../../server/tls/certificate.ts";
+import { decideChain } from "../../server/tls/chain.ts";
+import { opensslCipher } from "../../server/tls/ciphers.ts";
+import { pemText } from "../../server/tls/pem.ts";
+import { pemRemarks, type PemUse } from "../../server/tls/pem_certificates.ts";
 import {
   chooseKey,
   type KeyMaterial,
@@ -24,8 +29,8 @@ import {
   readTrustStore,
   type StoreType,
   withIssuers,
-} from "../../tls/stores.ts";
-import { formProblem, STRICT_FORM_HINT } from "../../tls/strict_form.ts";
+} from "../../server/tls/stores.ts";
+import { formProblem, STRICT_FORM_HINT } from "../../server/tls/strict_form.ts";
 import { pooledCallsOf } from "../disk/pool.ts";
 import { call, type FileSteps, runLater, runNow } from "../disk/steps.ts";
 import { diskFault } from "../system_errors.ts";

@@ -6,10 +6,10 @@ import { concat } from "@std/bytes";
 import { get, type IncomingMessage } from "node:http";
 import { get as getSecure } from "node:https";
 import type { Millis } from "../../ports.ts";
-import type { Proof, Proofs } from "../../tls/chain.ts";
-import { Der, Tag } from "../../tls/der.ts";
-import { isOcspAnswer, parseOcspAnswer } from "../../tls/ocsp.ts";
-import { parseRevocationList } from "../../tls/revocation.ts";
+import type { Proof, Proofs } from "../../server/tls/chain.ts";
+import { Der, Tag } from "../../server/tls/der.ts";
+import { isOcspAnswer, parseOcspAnswer } from "../../server/tls/ocsp.ts";
+import { parseRevocationList } from "../../server/tls/revocation.ts";
 import { awaited } from "../loop_work.ts";
 
 const FRESH: Millis = 30_000;

@@ -1,5 +1,5 @@
 // TLS on accepted and dialled sockets. The runtime encrypts and proves that the other side holds its
-// key; who it may be is decided by lib/tls/chain.ts, the same for both runtimes. Half-open
+// key; who it may be is decided by lib/server/tls/chain.ts, the same for both runtimes. Half-open
 // handshakes, plain bytes and wrong certificates cost their sender only: each has a time limit and
 // a log line at most.
 
@@ -12,10 +12,10 @@ import type { Pace } from "../../base/client_turns.ts";
 import { Fault } from "../../base/errors.ts";
 import { FewLines } from "../../base/rarely.ts";
 import type { Millis, Trace } from "../../ports.ts";
-import { type Certificate, parseCertificate, type Side } from "../../tls/certificate.ts";
-import { decideChain, type RevocationCheck } from "../../tls/chain.ts";
-import type { MemberNames } from "../../tls/member_names.ts";
-import { livesOf } from "../../tls/stores.ts";
+import { type Certificate, parseCertificate, type Side } from "../../server/tls/certificate.ts";
+import { decideChain, type RevocationCheck } from "../../server/tls/chain.ts";
+import type { MemberNames } from "../../server/tls/member_names.ts";
+import { livesOf } from "../../server/tls/stores.ts";
 import { type CredentialFiles, type Credentials, isDeno } from "./credentials.ts";
 import { awaited } from "../loop_work.ts";
 import { pauseReading } from "../net/reading.ts";

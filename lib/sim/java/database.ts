@@ -9,7 +9,7 @@
 import { Deque } from "../../base/deque.ts";
 import { Fault, isFault } from "../../base/errors.ts";
 import { epochOf, hex, type Zxid } from "../../base/ids.ts";
-import { Output } from "../../codec/output.ts";
+import { Output } from "../../codec/bytes/output.ts";
 import type { Disk, Trace } from "../../ports.ts";
 import {
   filesOf,
@@ -19,13 +19,13 @@ import {
   snapshotName,
   TEMPORARY,
   zxidOfName,
-} from "../../store/names.ts";
-import { looksWhole, readSnapshot } from "../../store/snapshot/reader.ts";
-import { writeSnapshotHead, writeSnapshotTail } from "../../store/snapshot/writer.ts";
+} from "../../server/store/names.ts";
+import { looksWhole, readSnapshot } from "../../server/store/snapshot/reader.ts";
+import { writeSnapshotHead, writeSnapshotTail } from "../../server/store/snapshot/writer.ts";
 import { adler32, ADLER32_START } from "../../base/adler32.ts";
-import { TreeLoader } from "../../tree/loader.ts";
-import { Tree, type TreeOptions } from "../../tree/tree.ts";
-import type { Txn } from "../../txn/txn.ts";
+import { TreeLoader } from "../../server/tree/loader.ts";
+import { Tree, type TreeOptions } from "../../server/tree/tree.ts";
+import type { Txn } from "../../codec/txn/txn.ts";
 import { JavaLogReader } from "./log_reader.ts";
 import type { Release } from "./release.ts";
 

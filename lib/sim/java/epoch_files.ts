@@ -3,7 +3,7 @@
 import { Fault } from "../../base/errors.ts";
 import { type Epoch, epochOf, hex, type Zxid } from "../../base/ids.ts";
 import type { Disk } from "../../ports.ts";
-import { join, TEMPORARY } from "../../store/names.ts";
+import { join, TEMPORARY } from "../../server/store/names.ts";
 import type { Release } from "./release.ts";
 
 export class EpochFiles {

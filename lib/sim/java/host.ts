@@ -2,15 +2,15 @@
 // role.
 
 import type { Epoch, Sid, Zxid } from "../../base/ids.ts";
-import type { Config } from "../../config/config.ts";
-import type { Memberships } from "../../peer/memberships.ts";
+import type { Config } from "../../server/config/config.ts";
+import type { Memberships } from "../../server/peer/memberships.ts";
 import type { Clock, Network, Trace } from "../../ports.ts";
-import type { Backend, ReconfigPlanner } from "../../server/request.ts";
-import type { Prepare } from "../../server/prepare.ts";
-import type { Server } from "../../server/server.ts";
-import type { SessionTracker } from "../../server/sessions.ts";
-import type { Tree } from "../../tree/tree.ts";
-import type { SyncMode } from "../../zab/serving/catch_up.ts";
+import type { Backend, ReconfigPlanner } from "../../server/requests/request.ts";
+import type { Prepare } from "../../server/requests/prepare.ts";
+import type { Server } from "../../server/requests/server.ts";
+import type { SessionTracker } from "../../server/requests/sessions.ts";
+import type { Tree } from "../../server/tree/tree.ts";
+import type { SyncMode } from "../../server/zab/serving/catch_up.ts";
 import type { JavaDatabase } from "./database.ts";
 import type { JavaLogWriter } from "./log_writer.ts";
 import type { Release } from "./release.ts";

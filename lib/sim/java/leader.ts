@@ -13,12 +13,12 @@ import {
   zxidOf,
 } from "../../base/ids.ts";
 import { isFault } from "../../base/errors.ts";
-import { Input } from "../../codec/input.ts";
-import { configText, parseMembership } from "../../config/config.ts";
+import { Input } from "../../codec/bytes/input.ts";
+import { configText, parseMembership } from "../../server/config/config.ts";
 import type { Clock, Closable, Link, Millis } from "../../ports.ts";
-import { listenAtAny } from "../../peer/links/listen_any.ts";
-import { PacketLink } from "../../peer/links/packet_link.ts";
-import { bindAddresses, quorumAddresses, recordLimit } from "../../peer/settings.ts";
+import { listenAtAny } from "../../server/peer/links/listen_any.ts";
+import { PacketLink } from "../../server/peer/links/packet_link.ts";
+import { bindAddresses, quorumAddresses, recordLimit } from "../../server/peer/settings.ts";
 import {
   type QuorumPacket,
   readAckEpoch,
@@ -26,16 +26,16 @@ import {
   readLearnerInfo,
   readRevalidateRequest,
   readSessionTouch,
-} from "../../records/quorum.ts";
-import type { Prepare } from "../../server/prepare.ts";
-import { type Backend, LOCAL, type Owner, type Request } from "../../server/request.ts";
-import type { Server } from "../../server/server.ts";
-import type { SessionTracker } from "../../server/sessions.ts";
-import { OpCode, PacketType } from "../../txn/opcodes.ts";
-import type { Txn } from "../../txn/txn.ts";
-import { SNAPSHOT_SIGNATURE } from "../../wire/learner.ts";
-import { Changeover } from "../../zab/changeover.ts";
-import { Broadcast, type Proposal } from "../../zab/leader/broadcast.ts";
+} from "../../codec/records/quorum.ts";
+import type { Prepare } from "../../server/requests/prepare.ts";
+import { type Backend, LOCAL, type Owner, type Request } from "../../server/requests/request.ts";
+import type { Server } from "../../server/requests/server.ts";
+import type { SessionTracker } from "../../server/requests/sessions.ts";
+import { OpCode, PacketType } from "../../codec/txn/opcodes.ts";
+import type { Txn } from "../../codec/txn/txn.ts";
+import { SNAPSHOT_SIGNATURE } from "../../codec/wire/learner.ts";
+import { Changeover } from "../../server/zab/changeover.ts";
+import { Broadcast, type Proposal } from "../../server/zab/leader/broadcast.ts";
 import {
   bare,
   commitPacket,
@@ -47,8 +47,8 @@ import {
   NO_ZXID,
   revalidatedPacket,
   txnPacket,
-} from "../../wire/packets.ts";
-import { Quorums } from "../../zab/quorums.ts";
+} from "../../codec/wire/packets.ts";
+import { Quorums } from "../../server/zab/quorums.ts";
 import type { JavaHost, JavaRole } from "./host.ts";
 import { planSync, type SyncPlan } from "./sync_plan.ts";
 

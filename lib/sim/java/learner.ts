@@ -12,21 +12,25 @@ import {
   zxidOf,
 } from "../../base/ids.ts";
 import { isFault } from "../../base/errors.ts";
-import { Input } from "../../codec/input.ts";
+import { Input } from "../../codec/bytes/input.ts";
 import type { Address, Clock, Closable, Link } from "../../ports.ts";
-import { type QuorumPacket, readActivation, readRevalidateReply } from "../../records/quorum.ts";
-import { PacketLink } from "../../peer/links/packet_link.ts";
+import {
+  type QuorumPacket,
+  readActivation,
+  readRevalidateReply,
+} from "../../codec/records/quorum.ts";
+import { PacketLink } from "../../server/peer/links/packet_link.ts";
 import {
   observerMasterAddresses,
   quorumAddresses,
   recordLimit,
   votersOf,
-} from "../../peer/settings.ts";
-import type { Backend, Request } from "../../server/request.ts";
-import type { Server } from "../../server/server.ts";
-import { OpCode, packetName, PacketType } from "../../txn/opcodes.ts";
-import type { Txn } from "../../txn/txn.ts";
-import { writePingReply } from "../../wire/payloads.ts";
+} from "../../server/peer/settings.ts";
+import type { Backend, Request } from "../../server/requests/request.ts";
+import type { Server } from "../../server/requests/server.ts";
+import { OpCode, packetName, PacketType } from "../../codec/txn/opcodes.ts";
+import type { Txn } from "../../codec/txn/txn.ts";
+import { writePingReply } from "../../codec/wire/payloads.ts";
 import {
   ackEpochPacket,
   bare,
@@ -35,8 +39,8 @@ import {
   helloPacket,
   revalidatePacket,
   txnOf,
-} from "../../wire/packets.ts";
-import type { SyncMode } from "../../zab/serving/catch_up.ts";
+} from "../../codec/wire/packets.ts";
+import type { SyncMode } from "../../server/zab/serving/catch_up.ts";
 import type { JavaHost, JavaRole } from "./host.ts";
 
 const DIAL_TRIES = 5;

@@ -11,9 +11,9 @@ import {
   LOG_MAGIC,
   RECORD_END,
   RECORD_HEAD_SIZE,
-} from "../../store/log/reader.ts";
-import { type DataFile, filesOf, LOG } from "../../store/names.ts";
-import { decodeTxn, type Txn } from "../../txn/txn.ts";
+} from "../../server/store/log/reader.ts";
+import { type DataFile, filesOf, LOG } from "../../server/store/names.ts";
+import { decodeTxn, type Txn } from "../../codec/txn/txn.ts";
 
 export class JavaLogReader {
   /** The current transaction; null after the last one. */

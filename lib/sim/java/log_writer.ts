@@ -5,12 +5,17 @@
 import { adler32, ADLER32_START } from "../../base/adler32.ts";
 import { type Fault, isFault } from "../../base/errors.ts";
 import type { Zxid } from "../../base/ids.ts";
-import { Output } from "../../codec/output.ts";
+import { Output } from "../../codec/bytes/output.ts";
 import type { Disk } from "../../ports.ts";
-import { writeFileHeader } from "../../records/disk.ts";
-import { LOG_HEADER_SIZE, LOG_MAGIC, LOG_VERSION, RECORD_END } from "../../store/log/reader.ts";
-import { join, logName } from "../../store/names.ts";
-import type { Txn } from "../../txn/txn.ts";
+import { writeFileHeader } from "../../codec/records/disk.ts";
+import {
+  LOG_HEADER_SIZE,
+  LOG_MAGIC,
+  LOG_VERSION,
+  RECORD_END,
+} from "../../server/store/log/reader.ts";
+import { join, logName } from "../../server/store/names.ts";
+import type { Txn } from "../../codec/txn/txn.ts";
 
 /** Room that must be left after the end of the records. With less, the file is made longer. */
 const ROOM = 4096;

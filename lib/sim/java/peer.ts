@@ -5,16 +5,16 @@
 // Elections, clients, sessions, the tree and the files of memberships are those of zkpeer. Only what
 // outlives a process is modelled after Java.
 
-import { DEFAULT_AUTH } from "../../auth/mod.ts";
+import { DEFAULT_AUTH } from "../../server/auth/mod.ts";
 import { earlier } from "../../base/earlier.ts";
 import { Fault, isFault } from "../../base/errors.ts";
 import { type Epoch, hex, type Sid, type Zxid } from "../../base/ids.ts";
-import type { Config } from "../../config/config.ts";
-import { ASIDE_MS } from "../../peer/disk_room.ts";
-import { ClientListener } from "../../peer/links/clients.ts";
-import { ElectionService } from "../../peer/links/election.ts";
-import { configIn, Memberships } from "../../peer/memberships.ts";
-import type { PeerHandler, PeerPorts } from "../../peer/peer.ts";
+import type { Config } from "../../server/config/config.ts";
+import { ASIDE_MS } from "../../server/peer/disk_room.ts";
+import { ClientListener } from "../../server/peer/links/clients.ts";
+import { ElectionService } from "../../server/peer/links/election.ts";
+import { configIn, Memberships } from "../../server/peer/memberships.ts";
+import type { PeerHandler, PeerPorts } from "../../server/peer/peer.ts";
 import {
   electionAddresses,
   electionPlace,
@@ -25,21 +25,21 @@ import {
   quorumAddresses,
   serverOptions,
   treeOptions,
-} from "../../peer/settings.ts";
+} from "../../server/peer/settings.ts";
 import type { Clock, Network, Trace } from "../../ports.ts";
-import { SessionIds } from "../../server/passwords.ts";
-import { Prepare } from "../../server/prepare.ts";
-import type { Backend, ReconfigPlanner } from "../../server/request.ts";
-import { Server } from "../../server/server.ts";
-import { SessionTracker } from "../../server/sessions.ts";
-import { NO_METERS } from "../../server/stats.ts";
-import { Turns } from "../../server/turns.ts";
-import { Autopurge } from "../../store/retention.ts";
-import { filesFrom, filesOf, LOG } from "../../store/names.ts";
-import type { Tree } from "../../tree/tree.ts";
-import type { Txn } from "../../txn/txn.ts";
-import type { SyncMode } from "../../zab/serving/catch_up.ts";
-import { ServerState, type Vote } from "../../zab/election/election.ts";
+import { SessionIds } from "../../server/requests/passwords.ts";
+import { Prepare } from "../../server/requests/prepare.ts";
+import type { Backend, ReconfigPlanner } from "../../server/requests/request.ts";
+import { Server } from "../../server/requests/server.ts";
+import { SessionTracker } from "../../server/requests/sessions.ts";
+import { NO_METERS } from "../../server/requests/stats.ts";
+import { Turns } from "../../server/requests/turns.ts";
+import { Autopurge } from "../../server/store/retention.ts";
+import { filesFrom, filesOf, LOG } from "../../server/store/names.ts";
+import type { Tree } from "../../server/tree/tree.ts";
+import type { Txn } from "../../codec/txn/txn.ts";
+import type { SyncMode } from "../../server/zab/serving/catch_up.ts";
+import { ServerState, type Vote } from "../../server/zab/election/election.ts";
 import { GOOD_DISK, SimDisk, type SimStorage } from "../disk.ts";
 import { Process } from "../world.ts";
 import { JavaDatabase } from "./database.ts";

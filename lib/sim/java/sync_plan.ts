@@ -3,10 +3,10 @@
 // does not check the log on disk for holes.
 
 import { counterOf, epochOf, type Zxid } from "../../base/ids.ts";
-import type { QuorumPacket } from "../../records/quorum.ts";
-import { PacketType } from "../../txn/opcodes.ts";
-import type { Txn } from "../../txn/txn.ts";
-import { bare, txnPacket } from "../../wire/packets.ts";
+import type { QuorumPacket } from "../../codec/records/quorum.ts";
+import { PacketType } from "../../codec/txn/opcodes.ts";
+import type { Txn } from "../../codec/txn/txn.ts";
+import { bare, txnPacket } from "../../codec/wire/packets.ts";
 import type { JavaDatabase } from "./database.ts";
 import type { Release } from "./release.ts";
 

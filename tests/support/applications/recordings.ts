@@ -5,7 +5,7 @@
 
 import { existsSync, readFileSync } from "node:fs";
 import { fromHex } from "../../../lib/base/hex_bytes.ts";
-import { parseRequest } from "../../../lib/wire/client.ts";
+import { parseRequest } from "../../../lib/codec/wire/client.ts";
 import { operationsIn } from "../planted_faults/lacking.ts";
 
 export const fileOf = (program) =>

@@ -1,20 +1,20 @@
 // Follows one recorded connection and returns its messages, each with its exact bytes. This file
 // knows the order of messages (connect first, replies matched to requests, a snapshot after SNAP);
-// lib/wire reads the bytes. Only for streams without loss.
+// lib/codec/wire reads the bytes. Only for streams without loss.
 
 import { Fault } from "../../../lib/base/errors.ts";
-import { OpCode, PacketType, Xid } from "../../../lib/txn/opcodes.ts";
+import { OpCode, PacketType, Xid } from "../../../lib/codec/txn/opcodes.ts";
 import {
   ByteQueue,
   CLIENT_FRAME_MAX,
   FrameSplitter,
   NOTIFICATION_MAX,
-} from "../../../lib/wire/frames.ts";
-import { isFourLetterWord } from "../../../lib/wire/client.ts";
-import { readInitialMessage } from "../../../lib/wire/election.ts";
-import { AuthReader, hasAuthMagic, PacketReader } from "../../../lib/wire/learner.ts";
-import * as messages from "../../../lib/wire/message.ts";
-import type { Message } from "../../../lib/wire/message.ts";
+} from "../../../lib/codec/wire/frames.ts";
+import { isFourLetterWord } from "../../../lib/codec/wire/client.ts";
+import { readInitialMessage } from "../../../lib/codec/wire/election.ts";
+import { AuthReader, hasAuthMagic, PacketReader } from "../../../lib/codec/wire/learner.ts";
+import * as messages from "../../../lib/codec/wire/message.ts";
+import type { Message } from "../../../lib/codec/wire/message.ts";
 
 /** Bytes that are not a message: a frame with invalid content, or no frame at all. */
 export interface Undecoded {

@@ -5,19 +5,19 @@
 // must not allocate memory. An input depends only on seed and number, so each can be repeated.
 
 import { Fault } from "../../../lib/base/errors.ts";
-import { Input } from "../../../lib/codec/input.ts";
-import { clientCodecs } from "../../../lib/records/client.ts";
-import { dataCodecs } from "../../../lib/records/data.ts";
-import { diskCodecs } from "../../../lib/records/disk.ts";
-import { electionCodecs } from "../../../lib/records/election.ts";
-import { quorumCodecs } from "../../../lib/records/quorum.ts";
-import { txnCodecs } from "../../../lib/records/txn.ts";
-import { PacketType } from "../../../lib/txn/opcodes.ts";
-import { decodeTxn } from "../../../lib/txn/txn.ts";
-import { parseReply, parseRequest } from "../../../lib/wire/client.ts";
-import { readInitialMessage, readNotification } from "../../../lib/wire/election.ts";
-import { dissectMessage, encodeMessage } from "../../../lib/wire/message.ts";
-import { readPayload } from "../../../lib/wire/payloads.ts";
+import { Input } from "../../../lib/codec/bytes/input.ts";
+import { clientCodecs } from "../../../lib/codec/records/client.ts";
+import { dataCodecs } from "../../../lib/codec/records/data.ts";
+import { diskCodecs } from "../../../lib/codec/records/disk.ts";
+import { electionCodecs } from "../../../lib/codec/records/election.ts";
+import { quorumCodecs } from "../../../lib/codec/records/quorum.ts";
+import { txnCodecs } from "../../../lib/codec/records/txn.ts";
+import { PacketType } from "../../../lib/codec/txn/opcodes.ts";
+import { decodeTxn } from "../../../lib/codec/txn/txn.ts";
+import { parseReply, parseRequest } from "../../../lib/codec/wire/client.ts";
+import { readInitialMessage, readNotification } from "../../../lib/codec/wire/election.ts";
+import { dissectMessage, encodeMessage } from "../../../lib/codec/wire/message.ts";
+import { readPayload } from "../../../lib/codec/wire/payloads.ts";
 import { capturedVersions, loadCapture } from "./recorded.ts";
 import { converse } from "./conversation.ts";
 import { Seeded } from "../generate.ts";

@@ -8,12 +8,12 @@ import { OPEN_ACL, part, ZkClient, ZkError } from "../../../lib/client/client.ts
 import { HostClock } from "../../../lib/host/clock.ts";
 import { HostNetwork } from "../../../lib/host/net/network.ts";
 import type { Reply } from "../../../lib/client/session.ts";
-import type { Output } from "../../../lib/codec/output.ts";
-import * as records from "../../../lib/records/client.ts";
-import { readStat } from "../../../lib/records/data.ts";
-import { ErrorCode, OpCode } from "../../../lib/txn/opcodes.ts";
+import type { Output } from "../../../lib/codec/bytes/output.ts";
+import * as records from "../../../lib/codec/records/client.ts";
+import { readStat } from "../../../lib/codec/records/data.ts";
+import { ErrorCode, OpCode } from "../../../lib/codec/txn/opcodes.ts";
 import { beginOperation, type Operation } from "../../../lib/sim/operation.ts";
-import { readMultiResponse, writeMultiRequest } from "../../../lib/wire/multi.ts";
+import { readMultiResponse, writeMultiRequest } from "../../../lib/codec/wire/multi.ts";
 import { Door } from "../servers/doors.ts";
 import { Seeded } from "../generate.ts";
 import type { MixedEnsemble, Seat } from "../servers/mixed_ensemble.ts";

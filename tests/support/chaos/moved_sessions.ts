@@ -4,14 +4,14 @@
 // The refusal is in the members' transaction logs, which distinguishes this case from a real error.
 
 import { join } from "node:path";
-import { Input } from "../../../lib/codec/input.ts";
+import { Input } from "../../../lib/codec/bytes/input.ts";
 import type { SessionId } from "../../../lib/base/ids.ts";
 import { HostDisk } from "../../../lib/host/disk/disk.ts";
-import { readTxnHeader } from "../../../lib/records/txn.ts";
-import { LogReader } from "../../../lib/store/log/reader.ts";
-import { filesOf, LOG } from "../../../lib/store/names.ts";
-import { ErrorCode, OpCode } from "../../../lib/txn/opcodes.ts";
-import { decodeTxn, type TxnBody } from "../../../lib/txn/txn.ts";
+import { readTxnHeader } from "../../../lib/codec/records/txn.ts";
+import { LogReader } from "../../../lib/server/store/log/reader.ts";
+import { filesOf, LOG } from "../../../lib/server/store/names.ts";
+import { ErrorCode, OpCode } from "../../../lib/codec/txn/opcodes.ts";
+import { decodeTxn, type TxnBody } from "../../../lib/codec/txn/txn.ts";
 import { type MixedEnsemble, OURS } from "../servers/mixed_ensemble.ts";
 
 /** A client got a reply while the one to an earlier request was missing. */

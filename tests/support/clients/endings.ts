@@ -4,7 +4,7 @@ import { Buffer } from "node:buffer";
 import { connect, type Socket } from "node:net";
 import { Duplex } from "node:stream";
 import { connect as connectTls, type SecureContext } from "node:tls";
-import { clientHello } from "../../../lib/tls/hello.ts";
+import { clientHello } from "../../../lib/server/tls/hello.ts";
 
 const HELLO = clientHello(new Uint8Array(32));
 const FATAL_ALERT = Buffer.of(21, 3, 3, 0, 2, 2, 40);

@@ -3,13 +3,17 @@
 
 import { connect, type Socket } from "node:net";
 import { setTimeout as wait } from "node:timers/promises";
-import { Output } from "../../../lib/codec/output.ts";
-import { writeConnectRequest } from "../../../lib/wire/client.ts";
-import { GREETING_V1, notificationFrame, writeInitialMessage } from "../../../lib/wire/election.ts";
-import { writeQuorumPacket } from "../../../lib/records/quorum.ts";
-import { ackEpochPacket, helloPacket } from "../../../lib/wire/packets.ts";
-import { writeBare, writeForwarded } from "../../../lib/wire/payloads.ts";
-import { PacketType } from "../../../lib/txn/opcodes.ts";
+import { Output } from "../../../lib/codec/bytes/output.ts";
+import { writeConnectRequest } from "../../../lib/codec/wire/client.ts";
+import {
+  GREETING_V1,
+  notificationFrame,
+  writeInitialMessage,
+} from "../../../lib/codec/wire/election.ts";
+import { writeQuorumPacket } from "../../../lib/codec/records/quorum.ts";
+import { ackEpochPacket, helloPacket } from "../../../lib/codec/wire/packets.ts";
+import { writeBare, writeForwarded } from "../../../lib/codec/wire/payloads.ts";
+import { PacketType } from "../../../lib/codec/txn/opcodes.ts";
 
 export interface Attack {
   readonly name: string;

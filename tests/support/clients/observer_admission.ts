@@ -5,7 +5,7 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { it } from "node:test";
-import { startChild } from "../../../lib/launch/child.ts";
+import { startChild } from "../../../lib/host/launch/child.ts";
 import { connect } from "../../../mod.ts";
 import { issue } from "../pki/certificates.ts";
 import { pemStore, pemTrust } from "../pki/key_stores.ts";

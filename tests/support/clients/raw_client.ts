@@ -1,12 +1,12 @@
 // A connection to a client port that only handles bytes, with the sockets of this process. It knows
 // that a watch event is not a reply.
 
-import { Input } from "../../../lib/codec/input.ts";
-import { Output } from "../../../lib/codec/output.ts";
-import { RawConnection } from "../../../lib/conform/connection.ts";
+import { Input } from "../../../lib/codec/bytes/input.ts";
+import { Output } from "../../../lib/codec/bytes/output.ts";
+import { RawConnection } from "../../../lib/tools/conform/connection.ts";
 import { HostClock } from "../../../lib/host/clock.ts";
 import { HostNetwork } from "../../../lib/host/net/network.ts";
-import { readConnectResponse, writeConnectRequest } from "../../../lib/wire/client.ts";
+import { readConnectResponse, writeConnectRequest } from "../../../lib/codec/wire/client.ts";
 
 /** The frame of a watch event begins with this xid. */
 const EVENT_XID = -1;

@@ -2,7 +2,7 @@
 // its operations over one session, in order. After any crash, a correct server has all acknowledged
 // operations, and of those in progress the first few, each complete and executed once.
 
-import type { MultiPart } from "../../../lib/wire/multi.ts";
+import type { MultiPart } from "../../../lib/codec/wire/multi.ts";
 import { part } from "../../../lib/client/client.ts";
 import type { SeededRandom } from "../data/store_kit.ts";
 

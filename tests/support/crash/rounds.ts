@@ -11,9 +11,9 @@ import { HostClock } from "../../../lib/host/clock.ts";
 import { HostDisk } from "../../../lib/host/disk/disk.ts";
 import { HostNetwork } from "../../../lib/host/net/network.ts";
 import { HostRandom } from "../../../lib/host/random.ts";
-import { Store } from "../../../lib/store/store.ts";
-import { nodeDigest } from "../../../lib/tree/digest.ts";
-import type { Tree } from "../../../lib/tree/tree.ts";
+import { Store } from "../../../lib/server/store/store.ts";
+import { nodeDigest } from "../../../lib/server/tree/digest.ts";
+import type { Tree } from "../../../lib/server/tree/tree.ts";
 import { CrashWriter, readFolder, type SessionHabit } from "./writer.ts";
 import {
   commonCfg,

@@ -4,13 +4,13 @@
 import assert from "node:assert/strict";
 import { OPEN_ACL, ZkClient, ZkError } from "../../../lib/client/client.ts";
 import type { Reply } from "../../../lib/client/session.ts";
-import type { Output } from "../../../lib/codec/output.ts";
+import type { Output } from "../../../lib/codec/bytes/output.ts";
 import { HostClock } from "../../../lib/host/clock.ts";
 import { HostNetwork } from "../../../lib/host/net/network.ts";
 import type { Address } from "../../../lib/ports.ts";
-import * as records from "../../../lib/records/client.ts";
-import { ErrorCode, OpCode } from "../../../lib/txn/opcodes.ts";
-import { readMultiResponse, writeMultiRequest } from "../../../lib/wire/multi.ts";
+import * as records from "../../../lib/codec/records/client.ts";
+import { ErrorCode, OpCode } from "../../../lib/codec/txn/opcodes.ts";
+import { readMultiResponse, writeMultiRequest } from "../../../lib/codec/wire/multi.ts";
 import { type CrashOp, decoded, drawOp, encoded, partsOf, WriterState } from "./model.ts";
 import { fourTimes } from "../until.ts";
 import { SeededRandom } from "../data/store_kit.ts";

@@ -7,7 +7,7 @@ import { join } from "node:path";
 import type { Zxid } from "../../../lib/base/ids.ts";
 import { ZkClient, ZkError } from "../../../lib/client/client.ts";
 import { part } from "../../../lib/client/client.ts";
-import { Output } from "../../../lib/codec/output.ts";
+import { Output } from "../../../lib/codec/bytes/output.ts";
 import { HostClock } from "../../../lib/host/clock.ts";
 import { HostDisk } from "../../../lib/host/disk/disk.ts";
 import { HostNetwork } from "../../../lib/host/net/network.ts";
@@ -16,14 +16,14 @@ import {
   writeCreateRequest,
   writeCreateTTLRequest,
   writeSetACLRequest,
-} from "../../../lib/records/client.ts";
-import { type ACL, type Stat, writeStat } from "../../../lib/records/data.ts";
-import { Store, type StoreOptions, type StoreRecovered } from "../../../lib/store/store.ts";
+} from "../../../lib/codec/records/client.ts";
+import { type ACL, type Stat, writeStat } from "../../../lib/codec/records/data.ts";
+import { Store, type StoreOptions, type StoreRecovered } from "../../../lib/server/store/store.ts";
 import { storeDefaults } from "../fakes/options.ts";
-import { readSnapshot } from "../../../lib/store/snapshot/reader.ts";
-import { TreeLoader } from "../../../lib/tree/loader.ts";
-import type { Tree } from "../../../lib/tree/tree.ts";
-import { OpCode } from "../../../lib/txn/opcodes.ts";
+import { readSnapshot } from "../../../lib/server/store/snapshot/reader.ts";
+import { TreeLoader } from "../../../lib/server/tree/loader.ts";
+import type { Tree } from "../../../lib/server/tree/tree.ts";
+import { OpCode } from "../../../lib/codec/txn/opcodes.ts";
 import { compareVersions, type JavaDist, type JavaServer, standalone } from "../servers/java.ts";
 import { SeededRandom, treeOptions, Workload, type WorkloadKinds } from "./store_kit.ts";
 import { until } from "../until.ts";

@@ -1,6 +1,6 @@
 // Stats, for tests that create nodes themselves or need only some fields.
 
-import type { Stat, StatPersisted } from "../../../lib/records/data.ts";
+import type { Stat, StatPersisted } from "../../../lib/codec/records/data.ts";
 
 export const ZERO_STAT: Readonly<StatPersisted> = {
   czxid: 0n,

@@ -3,18 +3,18 @@
 
 import type { Zxid } from "../../../lib/base/ids.ts";
 import type { Clock, Instant, Random, Trace } from "../../../lib/ports.ts";
-import type { ACL } from "../../../lib/records/data.ts";
-import type { StoreOptions, StorePorts } from "../../../lib/store/store.ts";
+import type { ACL } from "../../../lib/codec/records/data.ts";
+import type { StoreOptions, StorePorts } from "../../../lib/server/store/store.ts";
 import { storeDefaults } from "../fakes/options.ts";
-import { Tree, type TreeOptions } from "../../../lib/tree/tree.ts";
-import { OpCode } from "../../../lib/txn/opcodes.ts";
+import { Tree, type TreeOptions } from "../../../lib/server/tree/tree.ts";
+import { OpCode } from "../../../lib/codec/txn/opcodes.ts";
 import {
   DIGEST_VERSION,
   makeTxn,
   type Txn,
   type TxnBody,
   type TxnPart,
-} from "../../../lib/txn/txn.ts";
+} from "../../../lib/codec/txn/txn.ts";
 import type { MemoryDisk } from "../fakes/memory_disk.ts";
 
 export const silent: Trace["note"] = () => {};

@@ -7,9 +7,9 @@ import {
   type StoreHandler,
   type StoreOptions,
   type StoreRecovered,
-} from "../../../lib/store/store.ts";
-import { Tree } from "../../../lib/tree/tree.ts";
-import type { Txn } from "../../../lib/txn/txn.ts";
+} from "../../../lib/server/store/store.ts";
+import { Tree } from "../../../lib/server/tree/tree.ts";
+import type { Txn } from "../../../lib/codec/txn/txn.ts";
 import { MemoryDisk } from "../fakes/memory_disk.ts";
 import { type Kit, kit, storeOptions, treeOptions } from "./store_kit.ts";
 

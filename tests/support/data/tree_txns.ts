@@ -1,8 +1,8 @@
 // Short functions for transactions in tests of the tree. Each transaction is encoded and decoded,
 // so that the tree gets what a log or another member would give it.
 
-import { Input } from "../../../lib/codec/input.ts";
-import { Output } from "../../../lib/codec/output.ts";
+import { Input } from "../../../lib/codec/bytes/input.ts";
+import { Output } from "../../../lib/codec/bytes/output.ts";
 import {
   type ACL,
   readACL,
@@ -10,11 +10,17 @@ import {
   readStatPersisted,
   type Stat,
   type StatPersisted,
-} from "../../../lib/records/data.ts";
-import { TreeLoader } from "../../../lib/tree/loader.ts";
-import { Tree, type TreeOptions, type Znode } from "../../../lib/tree/tree.ts";
-import { OpCode } from "../../../lib/txn/opcodes.ts";
-import { decodeTxn, makeTxn, type Txn, type TxnBody, type TxnPart } from "../../../lib/txn/txn.ts";
+} from "../../../lib/codec/records/data.ts";
+import { TreeLoader } from "../../../lib/server/tree/loader.ts";
+import { Tree, type TreeOptions, type Znode } from "../../../lib/server/tree/tree.ts";
+import { OpCode } from "../../../lib/codec/txn/opcodes.ts";
+import {
+  decodeTxn,
+  makeTxn,
+  type Txn,
+  type TxnBody,
+  type TxnPart,
+} from "../../../lib/codec/txn/txn.ts";
 
 export const OPEN: ACL[] = [{ perms: 31, id: { scheme: "world", id: "anyone" } }];
 export const acl = (perms: number, scheme = "world", id = "anyone"): ACL[] => [

@@ -1,7 +1,12 @@
 // A tree with connections that record the events they receive.
 
-import type { ACL } from "../../../lib/records/data.ts";
-import { AddWatchMode, EventType, type Watcher, WatchMode } from "../../../lib/tree/watches.ts";
+import type { ACL } from "../../../lib/codec/records/data.ts";
+import {
+  AddWatchMode,
+  EventType,
+  type Watcher,
+  WatchMode,
+} from "../../../lib/server/tree/watches.ts";
 import { Script } from "./tree_txns.ts";
 
 export type Heard = [who: string, event: string, path: string, zxid: number];

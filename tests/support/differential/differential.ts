@@ -4,10 +4,10 @@
 // order.
 
 import { Buffer } from "node:buffer";
-import { Input } from "../../../lib/codec/input.ts";
-import { Output } from "../../../lib/codec/output.ts";
-import { readReplyHeader } from "../../../lib/records/client.ts";
-import { OpCode } from "../../../lib/txn/opcodes.ts";
+import { Input } from "../../../lib/codec/bytes/input.ts";
+import { Output } from "../../../lib/codec/bytes/output.ts";
+import { readReplyHeader } from "../../../lib/codec/records/client.ts";
+import { OpCode } from "../../../lib/codec/txn/opcodes.ts";
 import { exclusionOf } from "./known.ts";
 import { canonical, createdPath, matchReplies, readReply, Sessions } from "./replies.ts";
 import {

@@ -4,15 +4,15 @@
 
 import { Buffer } from "node:buffer";
 import { join } from "node:path";
-import { Input } from "../../../lib/codec/input.ts";
+import { Input } from "../../../lib/codec/bytes/input.ts";
 import { HostDisk } from "../../../lib/host/disk/disk.ts";
-import { readGetChildren2Response } from "../../../lib/records/client.ts";
-import { LogReader } from "../../../lib/store/log/reader.ts";
-import { filesOf, LOG } from "../../../lib/store/names.ts";
+import { readGetChildren2Response } from "../../../lib/codec/records/client.ts";
+import { LogReader } from "../../../lib/server/store/log/reader.ts";
+import { filesOf, LOG } from "../../../lib/server/store/names.ts";
 import { atOnce } from "../../../lib/base/steps.ts";
-import { type Survey, survey } from "../../../lib/store/survey.ts";
-import { OpCode } from "../../../lib/txn/opcodes.ts";
-import { decodeTxn, type Txn } from "../../../lib/txn/txn.ts";
+import { type Survey, survey } from "../../../lib/server/store/survey.ts";
+import { OpCode } from "../../../lib/codec/txn/opcodes.ts";
+import { decodeTxn, type Txn } from "../../../lib/codec/txn/txn.ts";
 import { Difference, type Pair } from "./differential.ts";
 import type { Sessions } from "./replies.ts";
 import { plain, type Request } from "./steps.ts";

@@ -3,8 +3,8 @@
 // versions.
 
 import { createHash } from "node:crypto";
-import type { ACL } from "../../../lib/records/data.ts";
-import { OpCode } from "../../../lib/txn/opcodes.ts";
+import type { ACL } from "../../../lib/codec/records/data.ts";
+import { OpCode } from "../../../lib/codec/txn/opcodes.ts";
 import type { Asked, Fields, Request, Step } from "./steps.ts";
 import { Seeded } from "../generate.ts";
 

@@ -2,7 +2,7 @@
 // Java's server has a defect there that ours does not copy (client.md 11), so the replies differ on
 // purpose. Nothing else may be excluded.
 
-import { OpCode } from "../../../lib/txn/opcodes.ts";
+import { OpCode } from "../../../lib/codec/txn/opcodes.ts";
 import { type Asked, askedBy, type Request } from "./steps.ts";
 
 export interface Exclusion {

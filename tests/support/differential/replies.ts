@@ -5,11 +5,11 @@
 
 import { Buffer } from "node:buffer";
 import { isFault } from "../../../lib/base/errors.ts";
-import { Input } from "../../../lib/codec/input.ts";
-import { readReplyHeader } from "../../../lib/records/client.ts";
-import type { ACL } from "../../../lib/records/data.ts";
-import { OpCode } from "../../../lib/txn/opcodes.ts";
-import { parseReply, type ReplyFrame } from "../../../lib/wire/client.ts";
+import { Input } from "../../../lib/codec/bytes/input.ts";
+import { readReplyHeader } from "../../../lib/codec/records/client.ts";
+import type { ACL } from "../../../lib/codec/records/data.ts";
+import { OpCode } from "../../../lib/codec/txn/opcodes.ts";
+import { parseReply, type ReplyFrame } from "../../../lib/codec/wire/client.ts";
 import { plain } from "./steps.ts";
 
 /** The ids that one server gave to the sessions created on both. */

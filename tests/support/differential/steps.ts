@@ -2,12 +2,12 @@
 // more requests; all of it can be reproduced from a seed. This file encodes requests, and knows
 // which of them the protocol answers outside its queue, so that they must be sent alone.
 
-import type { Output } from "../../../lib/codec/output.ts";
-import { writeMultiHeader, writeRequestHeader } from "../../../lib/records/client.ts";
-import type { ACL } from "../../../lib/records/data.ts";
-import { OpCode, opName } from "../../../lib/txn/opcodes.ts";
-import { requestCodec } from "../../../lib/wire/bodies.ts";
-import { MULTI_END, partHeader } from "../../../lib/wire/multi.ts";
+import type { Output } from "../../../lib/codec/bytes/output.ts";
+import { writeMultiHeader, writeRequestHeader } from "../../../lib/codec/records/client.ts";
+import type { ACL } from "../../../lib/codec/records/data.ts";
+import { OpCode, opName } from "../../../lib/codec/txn/opcodes.ts";
+import { requestCodec } from "../../../lib/codec/wire/bodies.ts";
+import { MULTI_END, partHeader } from "../../../lib/codec/wire/multi.ts";
 
 /** The fields of request records that generators and exclusions use. */
 export interface Fields {
@@ -140,7 +140,7 @@ export function writeFrame(out: Output, request: Request, xid: number): void {
   out.patchLength(at);
 }
 
-/** Also writes parts that a multi must not contain, which lib/wire cannot write. */
+/** Also writes parts that a multi must not contain, which lib/codec/wire cannot write. */
 function writeParts(out: Output, parts: readonly Asked[]): void {
   for (const { op, record } of parts) {
     writeMultiHeader(out, partHeader(op));

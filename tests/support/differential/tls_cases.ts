@@ -1,7 +1,7 @@
 // Generates the cases of the TLS differential test: each trait alone, then seeded mixtures. A case has
 // authorities, store entries and URLs of its own. The seed chooses everything but the keys.
 
-import { Purpose } from "../../../lib/tls/certificate.ts";
+import { Purpose } from "../../../lib/server/tls/certificate.ts";
 import type { Seeded } from "../generate.ts";
 import { extension, issue, ocspAnswer, pointName, revoke, seq, text } from "../pki/certificates.ts";
 import { PROTOCOLS } from "../pki/tls_probe.ts";

@@ -1,7 +1,7 @@
 // The ways in which a case of the TLS differential test departs from a good client. That client shows
 // a `leaf` and its issuer `middle`, and `root` is in the trust store. tls_cases.ts builds the cases.
 
-import { Purpose } from "../../../lib/tls/certificate.ts";
+import { Purpose } from "../../../lib/server/tls/certificate.ts";
 import { extension, issue, oid, pointName, seq, text, tlv } from "../pki/certificates.ts";
 import { looseForms } from "../pki/loose_forms.ts";
 

@@ -7,7 +7,7 @@ import { mkdirSync, mkdtempSync, rmSync } from "node:fs";
 import { createServer } from "node:http";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { Purpose } from "../../../lib/tls/certificate.ts";
+import { Purpose } from "../../../lib/server/tls/certificate.ts";
 import { Seeded } from "../generate.ts";
 import { issue } from "../pki/certificates.ts";
 import { ASCII_PASSWORD, pemTrust } from "../pki/key_stores.ts";

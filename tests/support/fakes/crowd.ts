@@ -1,10 +1,10 @@
 // Many clients of one fake server, whose sockets take bytes only as fast as the test says.
 
 import { Buffer } from "node:buffer";
-import { Output } from "../../../lib/codec/output.ts";
+import { Output } from "../../../lib/codec/bytes/output.ts";
 import { CLIENT_QUEUE_BYTES } from "../../../lib/host/net/socket_link.ts";
-import { writeCreateRequest, writeSetDataRequest } from "../../../lib/records/client.ts";
-import { OpCode } from "../../../lib/txn/opcodes.ts";
+import { writeCreateRequest, writeSetDataRequest } from "../../../lib/codec/records/client.ts";
+import { OpCode } from "../../../lib/codec/txn/opcodes.ts";
 import { FakeClient, OPEN } from "./server.ts";
 
 export const readFrame = (op, path, watch = false, xid = 1) =>

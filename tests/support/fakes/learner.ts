@@ -2,21 +2,21 @@
 // follower see, and decide when the leader receives requests and when its commits arrive.
 
 import { type FakeOptions, FakeServer } from "./server.ts";
-import { DEFAULT_AUTH } from "../../../lib/auth/mod.ts";
+import { DEFAULT_AUTH } from "../../../lib/server/auth/mod.ts";
 import { defaultServerOptions } from "./options.ts";
-import type { Limits } from "../../../lib/server/limits.ts";
-import { SessionIds } from "../../../lib/server/passwords.ts";
+import type { Limits } from "../../../lib/server/requests/limits.ts";
+import { SessionIds } from "../../../lib/server/requests/passwords.ts";
 import {
   type Backend,
   moveRequest,
   type Request,
   type RoleName,
-} from "../../../lib/server/request.ts";
-import { Server } from "../../../lib/server/server.ts";
-import { SessionTracker } from "../../../lib/server/sessions.ts";
-import { NO_METERS } from "../../../lib/server/stats.ts";
-import { Tree } from "../../../lib/tree/tree.ts";
-import { decodeTxn } from "../../../lib/txn/txn.ts";
+} from "../../../lib/server/requests/request.ts";
+import { Server } from "../../../lib/server/requests/server.ts";
+import { SessionTracker } from "../../../lib/server/requests/sessions.ts";
+import { NO_METERS } from "../../../lib/server/requests/stats.ts";
+import { Tree } from "../../../lib/server/tree/tree.ts";
+import { decodeTxn } from "../../../lib/codec/txn/txn.ts";
 import { endTurn, FakeClient, TICK } from "./server.ts";
 import { ManualTurns } from "./turns.ts";
 

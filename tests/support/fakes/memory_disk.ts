@@ -4,7 +4,7 @@
 
 import { type DiskObstacle, Fault } from "../../../lib/base/errors.ts";
 import type { Disk, Done, Later, LaterName } from "../../../lib/ports.ts";
-import { resultOf } from "../../../lib/store/asking.ts";
+import { resultOf } from "../../../lib/server/store/asking.ts";
 
 interface Change {
   readonly at: number;

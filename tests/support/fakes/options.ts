@@ -1,8 +1,8 @@
 // Options for a store or a server that a test builds without a Config.
 
-import type { AuthOptions } from "../../../lib/auth/mod.ts";
-import type { ServerOptions } from "../../../lib/server/options.ts";
-import type { StoreOptions } from "../../../lib/store/options.ts";
+import type { AuthOptions } from "../../../lib/server/auth/mod.ts";
+import type { ServerOptions } from "../../../lib/server/requests/options.ts";
+import type { StoreOptions } from "../../../lib/server/store/options.ts";
 
 export const storeDefaults = {
   dataDirAutocreate: true,

@@ -1,7 +1,7 @@
 // Results of self-tests, and members that report them.
 
-import { servingFacts } from "../../../lib/admin/facts.ts";
-import { unknownMember } from "../../../lib/remote/probe.ts";
+import { servingFacts } from "../../../lib/server/admin/facts.ts";
+import { unknownMember } from "../../../lib/tools/remote/probe.ts";
 
 const WAYS = { election: "election-port-unreachable", quorum: "quorum-port-unreachable" };
 

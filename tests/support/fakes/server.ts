@@ -2,33 +2,33 @@
 // test moves the clock, and the log is durable at once or when the test says so.
 
 import { Buffer } from "node:buffer";
-import { Input } from "../../../lib/codec/input.ts";
-import { Output } from "../../../lib/codec/output.ts";
-import { DEFAULT_AUTH, Perm } from "../../../lib/auth/mod.ts";
-import type { ACL, Id } from "../../../lib/records/data.ts";
-import * as records from "../../../lib/records/client.ts";
-import type { Connection } from "../../../lib/server/connection.ts";
-import { type Limits, WIDE_LIMITS } from "../../../lib/server/limits.ts";
-import type { ServerOptions } from "../../../lib/server/options.ts";
+import { Input } from "../../../lib/codec/bytes/input.ts";
+import { Output } from "../../../lib/codec/bytes/output.ts";
+import { DEFAULT_AUTH, Perm } from "../../../lib/server/auth/mod.ts";
+import type { ACL, Id } from "../../../lib/codec/records/data.ts";
+import * as records from "../../../lib/codec/records/client.ts";
+import type { Connection } from "../../../lib/server/requests/connection.ts";
+import { type Limits, WIDE_LIMITS } from "../../../lib/server/requests/limits.ts";
+import type { ServerOptions } from "../../../lib/server/requests/options.ts";
 import { defaultServerOptions } from "./options.ts";
 import { ManualTurns } from "./turns.ts";
-import type { Allowances } from "../../../lib/server/turns.ts";
-import { passwordOf, SessionIds } from "../../../lib/server/passwords.ts";
-import { Prepare, type PrepareOptions } from "../../../lib/server/prepare.ts";
-import type { ClientConn } from "../../../lib/server/request.ts";
-import { Server } from "../../../lib/server/server.ts";
-import { SessionTracker } from "../../../lib/server/sessions.ts";
-import { Standalone } from "../../../lib/server/standalone.ts";
-import { type Meters, NO_METERS } from "../../../lib/server/stats.ts";
-import { Tree } from "../../../lib/tree/tree.ts";
-import { OpCode } from "../../../lib/txn/opcodes.ts";
-import { decodeTxn, type Txn } from "../../../lib/txn/txn.ts";
+import type { Allowances } from "../../../lib/server/requests/turns.ts";
+import { passwordOf, SessionIds } from "../../../lib/server/requests/passwords.ts";
+import { Prepare, type PrepareOptions } from "../../../lib/server/requests/prepare.ts";
+import type { ClientConn } from "../../../lib/server/requests/request.ts";
+import { Server } from "../../../lib/server/requests/server.ts";
+import { SessionTracker } from "../../../lib/server/requests/sessions.ts";
+import { Standalone } from "../../../lib/server/requests/standalone.ts";
+import { type Meters, NO_METERS } from "../../../lib/server/requests/stats.ts";
+import { Tree } from "../../../lib/server/tree/tree.ts";
+import { OpCode } from "../../../lib/codec/txn/opcodes.ts";
+import { decodeTxn, type Txn } from "../../../lib/codec/txn/txn.ts";
 import {
   parseReply,
   readConnectResponse,
   type ReplyFrame,
   writeConnectRequest,
-} from "../../../lib/wire/client.ts";
+} from "../../../lib/codec/wire/client.ts";
 
 export const OPEN: ACL[] = [{ perms: 31, id: { scheme: "world", id: "anyone" } }];
 export const TICK = 1000;

@@ -1,6 +1,6 @@
 // The real turns of a server, without an event loop: the test says when the next one comes.
 
-import { type Allowances, Turns } from "../../../lib/server/turns.ts";
+import { type Allowances, Turns } from "../../../lib/server/requests/turns.ts";
 
 export class ManualTurns extends Turns {
   /** False: the fakes leave the work that waits to {@link step}. */

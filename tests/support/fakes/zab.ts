@@ -2,23 +2,31 @@
 // and whose disk answers when the test says so.
 
 import type { Zxid } from "../../../lib/base/ids.ts";
-import { Output } from "../../../lib/codec/output.ts";
+import { Output } from "../../../lib/codec/bytes/output.ts";
 import type { Instant } from "../../../lib/ports.ts";
-import { type QuorumPacket, writeForwardedHeader } from "../../../lib/records/quorum.ts";
-import { OpCode, packetName, PacketType } from "../../../lib/txn/opcodes.ts";
-import { makeTxn, type Txn } from "../../../lib/txn/txn.ts";
-import { CommittedLog, type DiskLog, planCatchUp } from "../../../lib/zab/serving/catch_up.ts";
-import type { MembershipChange } from "../../../lib/zab/changeover.ts";
-import { Leader } from "../../../lib/zab/leader/leader.ts";
-import type { LeaderEffect, LeaderEvent, LeaderOptions } from "../../../lib/zab/leader/events.ts";
-import { Learner } from "../../../lib/zab/learner/learner.ts";
+import { type QuorumPacket, writeForwardedHeader } from "../../../lib/codec/records/quorum.ts";
+import { OpCode, packetName, PacketType } from "../../../lib/codec/txn/opcodes.ts";
+import { makeTxn, type Txn } from "../../../lib/codec/txn/txn.ts";
+import {
+  CommittedLog,
+  type DiskLog,
+  planCatchUp,
+} from "../../../lib/server/zab/serving/catch_up.ts";
+import type { MembershipChange } from "../../../lib/server/zab/changeover.ts";
+import { Leader } from "../../../lib/server/zab/leader/leader.ts";
+import type {
+  LeaderEffect,
+  LeaderEvent,
+  LeaderOptions,
+} from "../../../lib/server/zab/leader/events.ts";
+import { Learner } from "../../../lib/server/zab/learner/learner.ts";
 import type {
   LearnerEffect,
   LearnerEvent,
   LearnerOptions,
-} from "../../../lib/zab/learner/events.ts";
-import { bare, NO_ZXID, txnPacket, type ZxidRun } from "../../../lib/wire/packets.ts";
-import type { Membership } from "../../../lib/zab/quorums.ts";
+} from "../../../lib/server/zab/learner/events.ts";
+import { bare, NO_ZXID, txnPacket, type ZxidRun } from "../../../lib/codec/wire/packets.ts";
+import type { Membership } from "../../../lib/server/zab/quorums.ts";
 
 /** `zx(5, 9)` is 0x500000009. */
 export const zx = (epoch: number, counter: number): Zxid =>

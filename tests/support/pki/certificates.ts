@@ -11,9 +11,9 @@ import {
   sign,
 } from "node:crypto";
 import { isIP } from "node:net";
-import { parseAddress } from "../../../lib/auth/ip.ts";
-import { Der, derOf } from "../../../lib/tls/der.ts";
-import { pemText } from "../../../lib/tls/pem.ts";
+import { parseAddress } from "../../../lib/server/auth/ip.ts";
+import { Der, derOf } from "../../../lib/server/tls/der.ts";
+import { pemText } from "../../../lib/server/tls/pem.ts";
 
 const DAY = 86_400_000;
 

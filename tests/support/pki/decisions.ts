@@ -1,8 +1,8 @@
 // Decides about a client's chain without a network. By default, only `root` is trusted.
 
 import assert from "node:assert/strict";
-import { parseCertificate } from "../../../lib/tls/certificate.ts";
-import { decideChain } from "../../../lib/tls/chain.ts";
+import { parseCertificate } from "../../../lib/server/tls/certificate.ts";
+import { decideChain } from "../../../lib/server/tls/chain.ts";
 import { issue } from "./certificates.ts";
 
 export const root = issue({ name: "Root", isCa: true });

@@ -1,6 +1,6 @@
 // Writes an ASN.1 element in the ways that lenient parsers read and strict ones refuse.
 
-import { Der } from "../../../lib/tls/der.ts";
+import { Der } from "../../../lib/server/tls/der.ts";
 import { type Issued, seq, signed, tlv } from "./certificates.ts";
 
 /** With a longer length than needed, without a length, and with bytes after its end. */

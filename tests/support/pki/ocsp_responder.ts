@@ -7,7 +7,7 @@ import type { AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
-import { hexOf } from "../../../lib/tls/certificate.ts";
+import { hexOf } from "../../../lib/server/tls/certificate.ts";
 import type { Issued } from "./certificates.ts";
 import { pemStore, pemTrust } from "./key_stores.ts";
 

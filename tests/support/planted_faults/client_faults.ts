@@ -1,14 +1,14 @@
 // Planted faults for `zkpeer conform client`, with what a case must say about each. Every harm of every
 // case has one, so a test fails when a step that finds it is removed.
 
-import { Input } from "../../../lib/codec/input.ts";
-import { CREATES, SET_WATCHES } from "../../../lib/conform/client/case.ts";
-import type { StartProgram } from "../../../lib/conform/client/program.ts";
-import { ownClient } from "../../../lib/conform/client/programs/zkpeer.ts";
+import { Input } from "../../../lib/codec/bytes/input.ts";
+import { CREATES, SET_WATCHES } from "../../../lib/tools/conform/client/case.ts";
+import type { StartProgram } from "../../../lib/tools/conform/client/program.ts";
+import { ownClient } from "../../../lib/tools/conform/client/programs/zkpeer.ts";
 import { HostClock } from "../../../lib/host/clock.ts";
 import { HostNetwork } from "../../../lib/host/net/network.ts";
-import { OpCode } from "../../../lib/txn/opcodes.ts";
-import type { RequestFrame } from "../../../lib/wire/client.ts";
+import { OpCode } from "../../../lib/codec/txn/opcodes.ts";
+import type { RequestFrame } from "../../../lib/codec/wire/client.ts";
 import { type ClientFault, faultyNetwork } from "./faulty_client.ts";
 
 export const ports = { network: new HostNetwork(), newClock: () => new HostClock() };

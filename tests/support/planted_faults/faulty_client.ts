@@ -2,10 +2,10 @@
 // sends and receives. Tests of `zkpeer conform client` plant faults with it that real clients have
 // had.
 
-import { Input } from "../../../lib/codec/input.ts";
-import { Output } from "../../../lib/codec/output.ts";
+import { Input } from "../../../lib/codec/bytes/input.ts";
+import { Output } from "../../../lib/codec/bytes/output.ts";
 import { Fault } from "../../../lib/base/errors.ts";
-import type { ConnectRequest, ConnectResponse } from "../../../lib/records/client.ts";
+import type { ConnectRequest, ConnectResponse } from "../../../lib/codec/records/client.ts";
 import type { Link, LinkHandler, Network } from "../../../lib/ports.ts";
 import {
   parseRequest,
@@ -15,8 +15,8 @@ import {
   writeConnectRequest,
   writeConnectResponse,
   writeRequest,
-} from "../../../lib/wire/client.ts";
-import { CLIENT_FRAME_MAX, FrameSplitter } from "../../../lib/wire/frames.ts";
+} from "../../../lib/codec/wire/client.ts";
+import { CLIENT_FRAME_MAX, FrameSplitter } from "../../../lib/codec/wire/frames.ts";
 
 /** Each function returns what is forwarded instead of what it got. */
 export interface ClientFault {

@@ -6,29 +6,29 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { isFault } from "../../../lib/base/errors.ts";
-import { Output } from "../../../lib/codec/output.ts";
-import { loadConfig } from "../../../lib/config/config.ts";
-import { framed } from "../../../lib/conform/message.ts";
-import { ensembleOf } from "../../../lib/conform/peer/ensemble.ts";
-import { greetingBytes } from "../../../lib/conform/peer/seat.ts";
-import type { PeerRunOptions } from "../../../lib/conform/peer/run.ts";
+import { Output } from "../../../lib/codec/bytes/output.ts";
+import { loadConfig } from "../../../lib/server/config/config.ts";
+import { framed } from "../../../lib/tools/conform/message.ts";
+import { ensembleOf } from "../../../lib/tools/conform/peer/ensemble.ts";
+import { greetingBytes } from "../../../lib/tools/conform/peer/seat.ts";
+import type { PeerRunOptions } from "../../../lib/tools/conform/peer/run.ts";
 import { HostClock } from "../../../lib/host/clock.ts";
 import { HostDisk } from "../../../lib/host/disk/disk.ts";
 import { HostNetwork } from "../../../lib/host/net/network.ts";
 import { HostRandom } from "../../../lib/host/random.ts";
-import { Peer } from "../../../lib/peer/peer.ts";
+import { Peer } from "../../../lib/server/peer/peer.ts";
 import type { Address, Link, LinkHandler, Network } from "../../../lib/ports.ts";
-import type { Notification } from "../../../lib/records/election.ts";
-import { type QuorumPacket, writeQuorumPacket } from "../../../lib/records/quorum.ts";
-import { PacketType } from "../../../lib/txn/opcodes.ts";
+import type { Notification } from "../../../lib/codec/records/election.ts";
+import { type QuorumPacket, writeQuorumPacket } from "../../../lib/codec/records/quorum.ts";
+import { PacketType } from "../../../lib/codec/txn/opcodes.ts";
 import {
   missingOfInitialMessage,
   notificationFrame,
   readInitialMessage,
   readNotification,
-} from "../../../lib/wire/election.ts";
-import { FrameSplitter } from "../../../lib/wire/frames.ts";
-import { PacketReader } from "../../../lib/wire/learner.ts";
+} from "../../../lib/codec/wire/election.ts";
+import { FrameSplitter } from "../../../lib/codec/wire/frames.ts";
+import { PacketReader } from "../../../lib/codec/wire/learner.ts";
 import { freePorts } from "../servers/java.ts";
 import { within } from "../until.ts";
 

@@ -2,8 +2,8 @@
 // says. Tests of `zkpeer conform` plant faults with it that real servers have had.
 
 import { connect, createServer, type Socket } from "node:net";
-import { Input } from "../../../lib/codec/input.ts";
-import { Output } from "../../../lib/codec/output.ts";
+import { Input } from "../../../lib/codec/bytes/input.ts";
+import { Output } from "../../../lib/codec/bytes/output.ts";
 import {
   parseReply,
   parseRequest,
@@ -15,11 +15,11 @@ import {
   writeConnectResponse,
   writeReply,
   writeRequest,
-} from "../../../lib/wire/client.ts";
-import type { ConnectRequest, ConnectResponse } from "../../../lib/records/client.ts";
+} from "../../../lib/codec/wire/client.ts";
+import type { ConnectRequest, ConnectResponse } from "../../../lib/codec/records/client.ts";
 import { isFault } from "../../../lib/base/errors.ts";
-import { Xid } from "../../../lib/txn/opcodes.ts";
-import { CLIENT_FRAME_MAX, FrameSplitter } from "../../../lib/wire/frames.ts";
+import { Xid } from "../../../lib/codec/txn/opcodes.ts";
+import { CLIENT_FRAME_MAX, FrameSplitter } from "../../../lib/codec/wire/frames.ts";
 
 /** A list of children may be longer than any request. */
 const REPLY_MAX = 16 * CLIENT_FRAME_MAX;

@@ -1,6 +1,6 @@
 // A server whose faults a team would put into a file of known failures, and ways to combine faults.
 
-import { ErrorCode, OpCode } from "../../../lib/txn/opcodes.ts";
+import { ErrorCode, OpCode } from "../../../lib/codec/txn/opcodes.ts";
 import { changes, changesHeader } from "../../conform/faults.ts";
 import type { Fault } from "./faulty_server.ts";
 

@@ -1,10 +1,10 @@
 // A server that lacks an operation: it does not carry out such a request, and says so in one of the
 // ways in which real servers do.
 
-import { type Operation, operationsOf } from "../../../lib/conform/operations.ts";
-import { GetDataRequestCodec } from "../../../lib/records/client.ts";
-import { ErrorCode, OpCode } from "../../../lib/txn/opcodes.ts";
-import type { RequestFrame } from "../../../lib/wire/client.ts";
+import { type Operation, operationsOf } from "../../../lib/tools/conform/operations.ts";
+import { GetDataRequestCodec } from "../../../lib/codec/records/client.ts";
+import { ErrorCode, OpCode } from "../../../lib/codec/txn/opcodes.ts";
+import type { RequestFrame } from "../../../lib/codec/wire/client.ts";
 import type { Fault } from "./faulty_server.ts";
 
 type Answer = number | "closes";

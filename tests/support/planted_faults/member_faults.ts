@@ -1,6 +1,6 @@
 // A planted fault for every case of `zkpeer conform peer`, with what the case must say about it.
 
-import { OpCode, PacketType } from "../../../lib/txn/opcodes.ts";
+import { OpCode, PacketType } from "../../../lib/codec/txn/opcodes.ts";
 import { type MemberFault, packet, vote } from "./faulty_member.ts";
 
 /**

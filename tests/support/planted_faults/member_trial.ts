@@ -1,10 +1,10 @@
 // Runs cases of `zkpeer conform peer` on a server in this process, which may have a planted fault.
 
-import type { PeerCase } from "../../../lib/conform/peer/case.ts";
-import { PEER_GROUPS } from "../../../lib/conform/peer/groups.ts";
-import { runPeerCases } from "../../../lib/conform/peer/run.ts";
-import type { Outcome } from "../../../lib/conform/run.ts";
-import { sentencesOf } from "../../../lib/conform/sentences.ts";
+import type { PeerCase } from "../../../lib/tools/conform/peer/case.ts";
+import { PEER_GROUPS } from "../../../lib/tools/conform/peer/groups.ts";
+import { runPeerCases } from "../../../lib/tools/conform/peer/run.ts";
+import type { Outcome } from "../../../lib/tools/conform/run.ts";
+import { sentencesOf } from "../../../lib/tools/conform/sentences.ts";
 import { faultyMember, type MemberFault } from "./faulty_member.ts";
 import type { Manner, Planted } from "./member_faults.ts";
 

@@ -1,7 +1,7 @@
 // Stories of reconfigs for the stages of stages.ts. Each returns what an operator could see.
 
 import { Buffer } from "node:buffer";
-import { filesOf, LOG } from "../../../lib/store/names.ts";
+import { filesOf, LOG } from "../../../lib/server/store/names.ts";
 
 const textOf = (disk, path) =>
   path === undefined || disk.size(path) === null ? "" : Buffer.from(disk.read(path)).toString();

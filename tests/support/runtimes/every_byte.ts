@@ -163,7 +163,7 @@ function declare(line, usesTls, epoll = true) {
     made.pause(3);
     writers.push("library");
     const args = [`${HOST}:${portOf(1)}`, JSON.stringify(tls.library)];
-    const user = runHere("library_user.ts", "lib/wiring/client.ts", ...args);
+    const user = runHere("library_user.ts", "lib/host/wiring/client.ts", ...args);
     const { code } = await user.exited.finally(() => made.resume(3));
     assert.equal(code, 0, user.log());
   });

@@ -7,10 +7,10 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { isFault } from "../../../lib/base/errors.ts";
 import { type Epoch, epochOf, hex, type Zxid, zxidOf } from "../../../lib/base/ids.ts";
-import type { Store } from "../../../lib/store/store.ts";
-import type { Tree } from "../../../lib/tree/tree.ts";
-import { OpCode } from "../../../lib/txn/opcodes.ts";
-import { DIGEST_VERSION, makeTxn } from "../../../lib/txn/txn.ts";
+import type { Store } from "../../../lib/server/store/store.ts";
+import type { Tree } from "../../../lib/server/tree/tree.ts";
+import { OpCode } from "../../../lib/codec/txn/opcodes.ts";
+import { DIGEST_VERSION, makeTxn } from "../../../lib/codec/txn/txn.ts";
 import { closeStore, openStore } from "../data/data_dir.ts";
 import { createPart } from "../data/tree_txns.ts";
 

@@ -1,10 +1,10 @@
 // Requests that are dangerous to Java servers (client.md 11, H-R8), and requests that cannot be
 // decoded: their bytes, and the answer of our server. None of them may reach other members.
 
-import type { Output } from "../../../lib/codec/output.ts";
-import type { ACL } from "../../../lib/records/data.ts";
-import * as records from "../../../lib/records/client.ts";
-import { ErrorCode as E, OpCode } from "../../../lib/txn/opcodes.ts";
+import type { Output } from "../../../lib/codec/bytes/output.ts";
+import type { ACL } from "../../../lib/codec/records/data.ts";
+import * as records from "../../../lib/codec/records/client.ts";
+import { ErrorCode as E, OpCode } from "../../../lib/codec/txn/opcodes.ts";
 import { bytesOf, garbage, HUGE } from "../clients/hostile.ts";
 
 /** Rejected with this code; `closed`: -6 and the end of the connection; `cut`: only the end. */

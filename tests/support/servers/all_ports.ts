@@ -3,7 +3,7 @@
 import { Buffer } from "node:buffer";
 import { join } from "node:path";
 import { createSecureContext } from "node:tls";
-import { ownPath } from "../../../lib/launch/paths.ts";
+import { ownPath } from "../../../lib/host/paths.ts";
 import type { Port } from "../clients/endings.ts";
 import type { Weight } from "../live_heap.ts";
 import { issue, type Issued } from "../pki/certificates.ts";

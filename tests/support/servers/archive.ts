@@ -5,7 +5,7 @@ import { execFile } from "node:child_process";
 import { cpSync, mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import process from "node:process";
-import { ownPath } from "../../../lib/launch/paths.ts";
+import { ownPath } from "../../../lib/host/paths.ts";
 import { install, scripts } from "../clients/install.ts";
 import { prepare, quickJvmArgs } from "./java.ts";
 import type { Ended } from "./zkpeer_process.ts";

@@ -1,4 +1,4 @@
-// Child processes of tests. They use lib/launch/child.ts, so none outlives its parent.
+// Child processes of tests. They use lib/host/launch/child.ts, so none outlives its parent.
 
 export {
   adopt,
@@ -6,4 +6,4 @@ export {
   type ChildExit,
   type ChildOptions,
   startChild,
-} from "../../../lib/launch/child.ts";
+} from "../../../lib/host/launch/child.ts";

@@ -2,7 +2,7 @@
 
 import { Fault } from "../../../lib/base/errors.ts";
 import { start } from "../../../lib/cli/main.ts";
-import { Store } from "../../../lib/store/store.ts";
+import { Store } from "../../../lib/server/store/store.ts";
 
 const { close } = Store.prototype;
 Store.prototype.close = function (done) {

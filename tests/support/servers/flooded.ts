@@ -9,7 +9,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import type { ZkClient } from "../../../lib/client/client.ts";
-import { connect } from "../../../lib/wiring/connect.ts";
+import { connect } from "../../../lib/host/wiring/connect.ts";
 import { issue } from "../pki/certificates.ts";
 import { pemStore, pemTrust } from "../pki/key_stores.ts";
 import { within } from "../until.ts";

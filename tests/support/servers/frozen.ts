@@ -5,7 +5,7 @@
 import { readdirSync } from "node:fs";
 import { setTimeout as pause } from "node:timers/promises";
 import { procStat } from "../../../lib/host/system/proc.ts";
-import { LOOK_EVERY } from "../../../lib/peer/self_test/hang.ts";
+import { LOOK_EVERY } from "../../../lib/server/peer/self_test/hang.ts";
 import { until } from "../until.ts";
 import type { Child } from "./child.ts";
 

@@ -1,4 +1,4 @@
-// The releases of Apache ZooKeeper that the project is compared with. lib/launch/java.ts downloads
+// The releases of Apache ZooKeeper that the project is compared with. lib/host/launch/java.ts downloads
 // their jars, because the command line also runs Java members.
 
 export {
@@ -10,7 +10,7 @@ export {
   JavaUnavailable,
   javaUnavailable,
   prepare,
-} from "../../../lib/launch/java.ts";
+} from "../../../lib/host/launch/java.ts";
 
 /** The release that `srvr` names on our server, and those after it. */
 export const RECENT_RELEASES: readonly string[] = ["3.9.6", "3.9.7", "3.10.0"];

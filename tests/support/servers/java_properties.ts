@@ -7,14 +7,14 @@ import type { Buffer } from "node:buffer";
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { inflateRawSync } from "node:zlib";
-import { Report } from "../../../lib/config/entries.ts";
-import { KEYS } from "../../../lib/config/keys_access.ts";
-import { prometheusSettings } from "../../../lib/config/prometheus.ts";
+import { Report } from "../../../lib/server/config/entries.ts";
+import { KEYS } from "../../../lib/server/config/keys_access.ts";
+import { prometheusSettings } from "../../../lib/server/config/prometheus.ts";
 
 /** Names without a row in the table, and why they need none. */
 const HARMLESS: readonly (readonly [why: string, ...names: string[]])[] = [
   [
-    "beginnings of keys that lib/config reads as families",
+    "beginnings of keys that lib/server/config reads as families",
     ...["server.", "group", "weight", "metricsProvider.", "zookeeper.authProvider."],
     ...["zookeeper.authProvider.x509", "zookeeper.", "zookeeper.ssl.", "zookeeper.ssl.quorum."],
   ],
@@ -32,7 +32,7 @@ const HARMLESS: readonly (readonly [why: string, ...names: string[]])[] = [
     ...["free", "max", "total"].flatMap((name) => [`os.memory.${name}`, `jvm.memory.${name}`]),
   ],
   [
-    "the JVM's switches for revocation; lib/config/flag_settings.ts refuses to lose the first one",
+    "the JVM's switches for revocation; lib/server/config/flag_settings.ts refuses to lose the first one",
     ...["com.sun.net.ssl.checkRevocation", "com.sun.security.enableCRLDP", "ocsp.enable"],
     "com.sun.security.onlyCheckRevocationOfEECert",
   ],
@@ -122,7 +122,11 @@ export function assertKnown(names: ReadonlySet<string>): void {
     ...HARMLESS.flatMap(([, ...listed]) => listed),
   ]);
   const unknown = [...names].filter((name) => !known.has(name)).sort();
-  assert.deepEqual(unknown, [], `these need a row in lib/config/keys*.ts: ${unknown.join(", ")}`);
+  assert.deepEqual(
+    unknown,
+    [],
+    `these need a row in lib/server/config/keys*.ts: ${unknown.join(", ")}`,
+  );
 }
 
 /** Words in the class of the Prometheus provider that are no keys of zoo.cfg. */
@@ -143,5 +147,9 @@ export function assertKnownToMetrics(jar: string): void {
   const report = new Report();
   prometheusSettings(new Map(keys.map((key) => [key, { key, value: "1", where: jar }])), report);
   const unknown = report.complaints.filter(({ message }) => message.includes("has no setting"));
-  assert.deepEqual(unknown.map(({ key }) => key), [], "lib/config/prometheus.ts must read these");
+  assert.deepEqual(
+    unknown.map(({ key }) => key),
+    [],
+    "lib/server/config/prometheus.ts must read these",
+  );
 }

@@ -10,7 +10,7 @@ import { setTimeout as wait } from "node:timers/promises";
 import { type ClientOptions, ZkClient, ZkError } from "../../../lib/client/client.ts";
 import { HostClock } from "../../../lib/host/clock.ts";
 import { HostNetwork } from "../../../lib/host/net/network.ts";
-import { ErrorCode } from "../../../lib/txn/opcodes.ts";
+import { ErrorCode } from "../../../lib/codec/txn/opcodes.ts";
 import { Door, type Tap, type Target } from "./doors.ts";
 import {
   compareVersions,

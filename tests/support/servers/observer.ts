@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { type Child, startChild } from "../../../lib/launch/child.ts";
+import { type Child, startChild } from "../../../lib/host/launch/child.ts";
 import type { EmbeddedEnsemble } from "../../../mod.ts";
 import { runZkpeer } from "./zkpeer_process.ts";
 import { until } from "../until.ts";

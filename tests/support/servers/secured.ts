@@ -3,7 +3,7 @@
 import { execFileSync } from "node:child_process";
 import { rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { ownPath } from "../../../lib/launch/paths.ts";
+import { ownPath } from "../../../lib/host/paths.ts";
 import { type CertificateSpec, issue } from "../pki/certificates.ts";
 import { pemStore, pemTrust } from "../pki/key_stores.ts";
 import type { MixedEnsemble } from "./mixed_ensemble.ts";

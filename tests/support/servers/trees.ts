@@ -5,7 +5,7 @@
 import { createHash } from "node:crypto";
 import { existsSync, readFileSync } from "node:fs";
 import { type ZkClient, ZkError } from "../../../lib/client/client.ts";
-import type { Stat } from "../../../lib/records/data.ts";
+import type { Stat } from "../../../lib/codec/records/data.ts";
 import { excusedByJavaLeader, zxidsLoggedTwice, zxidsOnCopies } from "./java_leaders.ts";
 import { errorKind, isNeverFine, isOfLink, listedKinds, recordsOf } from "./java_errors.ts";
 import { type MixedEnsemble, OURS } from "./mixed_ensemble.ts";

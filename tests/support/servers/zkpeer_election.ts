@@ -4,13 +4,13 @@
 import type { Sid } from "../../../lib/base/ids.ts";
 import { HostClock } from "../../../lib/host/clock.ts";
 import { HostNetwork } from "../../../lib/host/net/network.ts";
-import { ElectionService } from "../../../lib/peer/links/election.ts";
+import { ElectionService } from "../../../lib/server/peer/links/election.ts";
 import {
   ELECTION_DEFAULTS,
   type Electorate,
   type ServerState,
   type Vote,
-} from "../../../lib/zab/election/election.ts";
+} from "../../../lib/server/zab/election/election.ts";
 import type { Ensemble } from "./java_ensemble.ts";
 
 export interface ElectionMember {

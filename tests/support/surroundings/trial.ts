@@ -5,7 +5,7 @@ import assert from "node:assert/strict";
 import { chmodSync, cpSync, existsSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { dirname } from "node:path";
 import process from "node:process";
-import { ownPath } from "../../../lib/launch/paths.ts";
+import { ownPath } from "../../../lib/host/paths.ts";
 import { connect, digestAcl, Perm } from "../../../mod.ts";
 import { Seeded } from "../generate.ts";
 import { apacheScripts, debianFiles, output } from "../servers/archive.ts";

@@ -1,6 +1,6 @@
 // Records which operations Kafka and the recipes of Curator and kazoo send to a Java server. Then it
 // runs them again without each of these operations, and notes which of them fail. It writes
-// fixtures/applications, and from that lib/conform/applications/table.ts.
+// fixtures/applications, and from that lib/tools/conform/applications/table.ts.
 //
 // It records only what the fixtures lack, so an interrupted run continues. Delete a file to record
 // its program again. `--step PROGRAM` does one run of that program, and ends with 1 if none is left.
@@ -14,7 +14,7 @@ import { fileURLToPath } from "node:url";
 import { JAVA, PROGRAMS, runRecipes } from "../../support/applications/programs.ts";
 import { fileOf, recordingOf, tableOf, usedBy } from "../../support/applications/recordings.ts";
 
-const TABLE = new URL("../../../lib/conform/applications/table.ts", import.meta.url);
+const TABLE = new URL("../../../lib/tools/conform/applications/table.ts", import.meta.url);
 const WHY_MAX = 160;
 
 async function record(program) {

@@ -15,8 +15,8 @@ import process from "node:process";
 import { setTimeout as wait } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { gzipSync } from "node:zlib";
-import { startChild } from "../../../lib/launch/child.ts";
-import { connect } from "../../../lib/wiring/client.ts";
+import { startChild } from "../../../lib/host/launch/child.ts";
+import { connect } from "../../../lib/host/wiring/client.ts";
 import { commonCfg, prepare, quickJvmArgs } from "../../support/servers/java.ts";
 import { eventually } from "../../support/until.ts";
 

@@ -4,7 +4,7 @@
 import { spawn, spawnSync } from "node:child_process";
 import { statSync } from "node:fs";
 import { setTimeout as wait } from "node:timers/promises";
-import { adopt } from "../../../lib/launch/child.ts";
+import { adopt } from "../../../lib/host/launch/child.ts";
 
 /** The counts that tcpdump prints at its end. */
 export interface RecorderCounts {

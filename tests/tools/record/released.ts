@@ -10,7 +10,7 @@ import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import process from "node:process";
 import { hex } from "../../../lib/base/ids.ts";
-import { startChild } from "../../../lib/launch/child.ts";
+import { startChild } from "../../../lib/host/launch/child.ts";
 import { exportedIn } from "../../support/data/exported.ts";
 import { listOf } from "../../support/servers/observer.ts";
 import { runCommand } from "../../support/servers/run_command.ts";

@@ -17,7 +17,7 @@ import { setTimeout as wait } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { gzipSync } from "node:zlib";
 import { hex } from "../../../lib/base/ids.ts";
-import { startChild } from "../../../lib/launch/child.ts";
+import { startChild } from "../../../lib/host/launch/child.ts";
 import { connect, digestAcl, Perm } from "../../../mod.ts";
 import { b32, HELLO, put } from "../../capture/capture_build.ts";
 import {

@@ -10,7 +10,7 @@ import { tmpdir } from "node:os";
 import { basename, join } from "node:path";
 import process from "node:process";
 import { freePorts } from "../../../lib/host/net/free_ports.ts";
-import { connect } from "../../../lib/wiring/client.ts";
+import { connect } from "../../../lib/host/wiring/client.ts";
 import { shownAtTerminal } from "../../support/terminal.ts";
 import { eventually, within } from "../../support/until.ts";
 import type { Architecture, Artifact } from "./build.ts";

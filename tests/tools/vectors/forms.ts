@@ -1,13 +1,13 @@
 // Names the form of a sample, and says with which types Java reads its bytes. Samples of one name
 // become one vector. Our decoder chooses the types, and Fields.java refuses them if they do not fit.
 
-import { errorName, opName, packetName } from "../../../lib/txn/opcodes.ts";
-import type { Txn, TxnBody } from "../../../lib/txn/txn.ts";
-import type { RequestBody, ResponseBody } from "../../../lib/wire/client.ts";
-import { NOTIFICATION_FIELDS, TXN_SHAPES } from "../../../lib/wire/forms.ts";
-import type { Message } from "../../../lib/wire/message.ts";
-import { partCodec, resultCodec } from "../../../lib/wire/multi.ts";
-import type { Payload } from "../../../lib/wire/payloads.ts";
+import { errorName, opName, packetName } from "../../../lib/codec/txn/opcodes.ts";
+import type { Txn, TxnBody } from "../../../lib/codec/txn/txn.ts";
+import type { RequestBody, ResponseBody } from "../../../lib/codec/wire/client.ts";
+import { NOTIFICATION_FIELDS, TXN_SHAPES } from "../../../lib/codec/wire/forms.ts";
+import type { Message } from "../../../lib/codec/wire/message.ts";
+import { partCodec, resultCodec } from "../../../lib/codec/wire/multi.ts";
+import type { Payload } from "../../../lib/codec/wire/payloads.ts";
 import type { Sample } from "./samples.ts";
 
 /** `path:type`. The path `-` drops a length, and the empty path takes all fields of a record. */

@@ -3,9 +3,9 @@
 import { isUtf8 } from "node:buffer";
 import { ZkError } from "../../../client/errors.ts";
 import { textOf } from "../../../client/values.ts";
-import type { Stat } from "../../../records/data.ts";
-import { nameOf } from "../../../tree/paths.ts";
-import { ErrorCode } from "../../../txn/opcodes.ts";
+import type { Stat } from "../../../codec/records/data.ts";
+import { nameOf } from "../../../server/tree/paths.ts";
+import { ErrorCode } from "../../../codec/txn/opcodes.ts";
 import { DURATION, ID, SIZE, whole } from "../../frame/kinds.ts";
 import type { Call, ShellCommands } from "../call.ts";
 import { Failure } from "../failure.ts";

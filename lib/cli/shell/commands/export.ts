@@ -2,8 +2,8 @@
 
 import { nullOn } from "../../../client/errors.ts";
 import { OPEN_ACL, type Znode } from "../../../client/values.ts";
-import { ErrorCode } from "../../../txn/opcodes.ts";
-import { znodesText } from "../../../text/amounts.ts";
+import { ErrorCode } from "../../../codec/txn/opcodes.ts";
+import { znodesText } from "../../../base/text/amounts.ts";
 import type { Call, ShellCommand } from "../call.ts";
 import { headLine, lastLine, znodeLine } from "../export_file.ts";
 import { Failure } from "../failure.ts";

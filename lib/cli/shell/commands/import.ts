@@ -1,4 +1,4 @@
-// `import`: creates the znodes of an export. lib/undo writes them, in a session of its own, so that
+// `import`: creates the znodes of an export. lib/tools/undo writes them, in a session of its own, so that
 // the shell's session does not get the login that guards unfinished znodes.
 
 import { randomUUID } from "node:crypto";
@@ -6,12 +6,12 @@ import { setTimeout as wait } from "node:timers/promises";
 import { isFault } from "../../../base/errors.ts";
 import { onAbort } from "../../../client/async/abort.ts";
 import { pipelined } from "../../../client/async/pipeline.ts";
-import { numberText, znodesText } from "../../../text/amounts.ts";
-import { type Difference, WEIGHTS } from "../../../undo/outcome.ts";
-import { type Plan, raisesOf, stepsOf } from "../../../undo/plan.ts";
-import { isProtected, type Saved } from "../../../undo/saved.ts";
-import { undo } from "../../../undo/undo.ts";
-import { differenceLines } from "../../../undo/words.ts";
+import { numberText, znodesText } from "../../../base/text/amounts.ts";
+import { type Difference, WEIGHTS } from "../../../tools/undo/outcome.ts";
+import { type Plan, raisesOf, stepsOf } from "../../../tools/undo/plan.ts";
+import { isProtected, type Saved } from "../../../tools/undo/saved.ts";
+import { undo } from "../../../tools/undo/undo.ts";
+import { differenceLines } from "../../../tools/undo/words.ts";
 import { ownPassword } from "../../frame/own_password.ts";
 import type { Call, ShellCommand } from "../call.ts";
 import { readExport } from "../export_file.ts";

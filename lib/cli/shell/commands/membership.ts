@@ -3,9 +3,9 @@
 import { isFault } from "../../../base/errors.ts";
 import { isZkError, nullOn } from "../../../client/errors.ts";
 import { textOf } from "../../../client/values.ts";
-import { dynamicFileText, parseMembership } from "../../../config/dynamic_config.ts";
-import { changedMembership } from "../../../peer/changed_membership.ts";
-import { ErrorCode } from "../../../txn/opcodes.ts";
+import { dynamicFileText, parseMembership } from "../../../server/config/dynamic_config.ts";
+import { changedMembership } from "../../../server/peer/changed_membership.ts";
+import { ErrorCode } from "../../../codec/txn/opcodes.ts";
 import type { Call, ShellCommands } from "../call.ts";
 import { Failure } from "../failure.ts";
 import { readData } from "../files.ts";

@@ -3,11 +3,11 @@
 
 import { nullOn } from "../../../client/errors.ts";
 import { childPath, parentPath } from "../../../client/values.ts";
-import { parseSize } from "../../../text/amounts.ts";
-import { nameOf } from "../../../tree/paths.ts";
-import { LIMITS_NAME, limitsPath, QUOTA_ROOT, statsPath } from "../../../tree/quota.ts";
-import { QuotaText } from "../../../tree/quota_text.ts";
-import { ErrorCode } from "../../../txn/opcodes.ts";
+import { parseSize } from "../../../base/text/amounts.ts";
+import { nameOf } from "../../../server/tree/paths.ts";
+import { LIMITS_NAME, limitsPath, QUOTA_ROOT, statsPath } from "../../../server/tree/quota.ts";
+import { QuotaText } from "../../../server/tree/quota_text.ts";
+import { ErrorCode } from "../../../codec/txn/opcodes.ts";
 import type { Call, ShellCommands } from "../call.ts";
 import { Failure, mild } from "../failure.ts";
 import { checkPath } from "../paths.ts";

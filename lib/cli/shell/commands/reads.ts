@@ -3,7 +3,7 @@
 import { Buffer } from "node:buffer";
 import { ZkError } from "../../../client/errors.ts";
 import { textOf } from "../../../client/values.ts";
-import { ErrorCode } from "../../../txn/opcodes.ts";
+import { ErrorCode } from "../../../codec/txn/opcodes.ts";
 import type { Call, ShellCommands } from "../call.ts";
 import { writeWhole } from "../files.ts";
 import {

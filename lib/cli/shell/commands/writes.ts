@@ -12,9 +12,9 @@ import {
 import { part, type ZnodeOptions } from "../../../client/parts.ts";
 import { levelsOf } from "../../../client/subtree.ts";
 import type { Acl, Data } from "../../../client/values.ts";
-import { parseDuration } from "../../../text/amounts.ts";
-import { TTL_MAX, ttlOwner } from "../../../tree/owner.ts";
-import { ErrorCode } from "../../../txn/opcodes.ts";
+import { parseDuration } from "../../../base/text/amounts.ts";
+import { TTL_MAX, ttlOwner } from "../../../server/tree/owner.ts";
+import { ErrorCode } from "../../../codec/txn/opcodes.ts";
 import type { Call, ShellCommands } from "../call.ts";
 import { Failure, keeperText, mild } from "../failure.ts";
 import { readData } from "../files.ts";

@@ -4,9 +4,9 @@
 import { connect as dial, createServer } from "node:net";
 import { processOf } from "../../../../lib/cli/conform/client_program.ts";
 import { part } from "../../../../lib/client/client.ts";
-import { isLike, readLine } from "../../../../lib/conform/client/program.ts";
-import { framed, isEvent } from "../../../../lib/conform/message.ts";
-import { CLIENT_FRAME_MAX, FrameSplitter } from "../../../../lib/wire/frames.ts";
+import { isLike, readLine } from "../../../../lib/tools/conform/client/program.ts";
+import { framed, isEvent } from "../../../../lib/tools/conform/message.ts";
+import { CLIENT_FRAME_MAX, FrameSplitter } from "../../../../lib/codec/wire/frames.ts";
 import { eventually, until } from "../../until.ts";
 
 const TIMEOUT_MS = 10_000;

@@ -3,7 +3,7 @@
 
 import { cpSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { ownPath } from "../../../../lib/launch/paths.ts";
+import { ownPath } from "../../../../lib/host/paths.ts";
 import { install, type Installed, scripts } from "../install.ts";
 import { installed, VERSION } from "../kazoo.ts";
 import { PURE } from "../npm.ts";
@@ -17,7 +17,7 @@ export interface Release {
 
 const here = join(scripts, "conform");
 
-const programs = ownPath("lib/conform/client/programs");
+const programs = ownPath("lib/tools/conform/client/programs");
 
 export const nodeClient: Release = {
   title: `node-zookeeper-client ${PURE}`,

@@ -2,7 +2,7 @@
 
 import process from "node:process";
 import { createInterface } from "node:readline";
-import { connect, CreateMode, type ZkClient } from "../../../../lib/wiring/client.ts";
+import { connect, CreateMode, type ZkClient } from "../../../../lib/host/wiring/client.ts";
 
 const STATES = { connected: "connected", suspended: "disconnected", lost: "expired" };
 const sessions = new Map<string, ZkClient>();

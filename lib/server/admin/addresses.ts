@@ -1,0 +1,108 @@
+// Finds members that others know under another address than their own, as after a move. Lines may
+// rightly differ, by a name or a proxy. So a difference is a fault only where a test has failed.
+
+import { bracketed, isAnyHost } from "../../base/address.ts";
+import type { Sid } from "../../base/ids.ts";
+import type { Note } from "./losses.ts";
+import { isBetween } from "./outlook.ts";
+import {
+  type Line,
+  nameOf,
+  namesOf,
+  type SeenFlaw,
+  type SeenMember,
+  type Sight,
+  withRole,
+} from "./sight.ts";
+
+export interface Difference {
+  readonly member: SeenMember;
+  readonly own: Line;
+  readonly other: Line;
+  /** The voters that have the other line. */
+  readonly holders: readonly SeenMember[];
+  /** The tests of the other address that have failed. */
+  readonly flaws: readonly SeenFlaw[];
+  /** Those that are under way. */
+  readonly doubts: readonly SeenFlaw[];
+}
+
+export const addressesText = ({ addresses }: Line): string =>
+  addresses.map(({ host, quorumPort, electionPort }) =>
+    `${bracketed(host).toLowerCase()}:${quorumPort}:${electionPort}`
+  ).sort().join("|");
+
+/** The line that `holder` has for `member`. */
+const lineOf = ({ lines }: SeenMember, { sid }: SeenMember): Line | undefined =>
+  sid === null ? undefined : lines?.members.get(sid);
+
+export function differencesIn(members: readonly SeenMember[]): Difference[] {
+  const voters = withRole(members, "leader", "follower");
+  return voters.flatMap((member) => {
+    const own = lineOf(member, member);
+    if (own === undefined) return [];
+    const found = new Map<string, { other: Line; holders: SeenMember[] }>();
+    for (const holder of voters) {
+      const other = lineOf(holder, member);
+      if (other === undefined || fits(own, other)) continue;
+      const text = addressesText(other);
+      found.set(text, { other, holders: [...found.get(text)?.holders ?? [], holder] });
+    }
+    return Array.from(found, ([text, { other, holders }]) => {
+      const told = (kind: "flaws" | "doubts"): SeenFlaw[] =>
+        holders.flatMap(({ outlook }) => outlook?.[kind] ?? [])
+          .filter((flaw) => isBetween(flaw) && flaw.other === member.sid);
+      const flaws = [...told("flaws"), ...member.outside.filter(({ at }) => at === text)];
+      return { member, own, other, holders, flaws, doubts: told("doubts") };
+    });
+  });
+}
+
+/** An own line with 0.0.0.0 fits any host. */
+const fits = (own: Line, other: Line): boolean =>
+  own.addresses.length === other.addresses.length &&
+  own.addresses.every(({ host, quorumPort, electionPort }) =>
+    other.addresses.some((one) =>
+      one.quorumPort === quorumPort && one.electionPort === electionPort &&
+      (isAnyHost(host) || one.host.toLowerCase() === host.toLowerCase())
+    )
+  );
+
+export const failedDifferences = ({ members }: Sight): Difference[] =>
+  differencesIn(members).filter(({ flaws }) => flaws.length > 0);
+
+/** A holder that does not test its links is taken to fail where another test has failed. */
+export const hindersWithout = (sid: Sid, { member, holders, flaws }: Difference): boolean =>
+  member.sid !== sid &&
+  holders.some(({ sid: own, outlook }) =>
+    own !== sid && (outlook?.flaws.some((flaw) => flaws.includes(flaw)) ?? true)
+  );
+
+/** The sight as it would be if the tests of these addresses had passed. */
+export function withoutFlawsOf(differences: readonly Difference[], sight: Sight): Sight {
+  const isKept = (flaw: SeenFlaw): boolean =>
+    !differences.some(({ flaws, doubts }) => flaws.includes(flaw) || doubts.includes(flaw));
+  const members = sight.members.map(({ outlook, outside, ...member }) => ({
+    ...member,
+    outside: outside.filter(isKept),
+    outlook: outlook &&
+      { ...outlook, flaws: outlook.flaws.filter(isKept), doubts: outlook.doubts.filter(isKept) },
+  }));
+  return { ...sight, members };
+}
+
+export function differenceText({ member, own, other, holders, flaws }: Difference): string {
+  const failure = flaws.length === 0 ? "" : `, where a test has failed: ${flaws[0].why}`;
+  return `${nameOf(member)} has the address ${addressesText(own)}, but ${namesOf(holders)} ` +
+    `know${holders.length === 1 ? "s" : ""} it as ${addressesText(other)}${failure}`;
+}
+
+export const moveAdvice = ({ member, holders }: Difference): string =>
+  `if it has moved, correct the line server.${member.sid} of ${namesOf(holders)}, and restart ` +
+  "one at a time, the leader last";
+
+/** The differences that no member tests by itself. */
+export const untestedDifferences = ({ members }: Sight): Note[] =>
+  differencesIn(members)
+    .filter(({ flaws, holders }) => flaws.length === 0 && holders.every((one) => !one.outlook))
+    .map((one) => ({ what: differenceText(one), advice: moveAdvice(one) }));

@@ -1,0 +1,136 @@
+// The part of the verdict that looks ahead: what the self-tests and the checks from outside have
+// found, what that means for a stop, and what nobody has checked. health.ts has the rest.
+
+import type { Sid } from "../../base/ids.ts";
+import { failedDifferences } from "./addresses.ts";
+import { type Flaw, type FlawCode, flawText, isBetween, isDisabling, isGrave } from "./outlook.ts";
+import { obstacleOf } from "./prospects.ts";
+import {
+  active,
+  doubtsOf,
+  isCurrent,
+  leaderOf,
+  nameOf,
+  namesOf,
+  type SeenMember,
+  sidsOf,
+  type Sight,
+  testersOf,
+  withRole,
+} from "./sight.ts";
+
+const ADVICE: Readonly<Record<FlawCode, string>> = {
+  "disk-hangs": "check its disk and the log of its system",
+  "disk-fails": "check the device and the permissions of that folder",
+  "disk-unwritable": "free some space or inodes, or mount the disk for writing",
+  "files-missing": "do not stop it; its log names the files, and what keeps it from writing them",
+  "few-handles": "raise its limit of open files, or lower maxCnxns",
+  "port-closed": "check its server.N line, the firewall, and what else listens on that port",
+  "certificate-expired": "renew it; without sslQuorumReloadCertFiles=true, restart the member then",
+  "certificate-unfit":
+    "issue it for clients too, or name one for clients in ssl.quorum.client.keyStore.location",
+  "election-port-unreachable":
+    "check names, firewalls, certificates and logins between the members",
+  "quorum-port-unreachable": "open that port between all members: any of them may lead next",
+  "certificate-ends": "renew it",
+  "certificate-not-loaded":
+    "check the files; if they are right, restart it, or set sslQuorumReloadCertFiles=true",
+};
+
+interface FlawFinding {
+  readonly code: FlawCode;
+  readonly members: readonly SeenMember[];
+  readonly reason: string;
+  readonly advice: string;
+}
+
+/** The gravest come first. Those at an address that differs are left to addresses.ts. */
+export function flawFindings(sight: Sight): FlawFinding[] {
+  const { members } = sight;
+  const explained = failedDifferences(sight).flatMap(({ flaws }) => flaws);
+  const rank = (flaw: Flaw): number => isGrave(flaw.code) ? 0 : isBetween(flaw) ? 1 : 2;
+  const areLooking = (member: SeenMember, { other }: Flaw): boolean =>
+    [member, members.find(({ sid }) => sid === other)].every((one) =>
+      one?.facts.state === "looking"
+    );
+  const found = members.flatMap((member) =>
+    [...member.outlook?.flaws ?? [], ...member.outside]
+      .filter((flaw) => !explained.includes(flaw))
+      .filter((flaw) => isCurrent(flaw, members) || areLooking(member, flaw)).map((flaw) => ({
+        member,
+        flaw,
+      }))
+  ).sort((a, b) => rank(a.flaw) - rank(b.flaw)).map(({ member, flaw }) => {
+    const isOwn = flaw.other === null || isBetween(flaw);
+    return {
+      code: flaw.code,
+      members: isOwn ? [member] : members.filter(({ sid }) => sid === flaw.other),
+      reason: isOwn ? `${nameOf(member)}: ${flawText(flaw)}` : flawText(flaw),
+      advice: ADVICE[flaw.code],
+    };
+  });
+  // Several members may have seen the same certificate.
+  return [...new Map(found.map((finding) => [finding.reason, finding])).values()];
+}
+
+/**
+ * Why the `voters` that serve may be unable to elect and commit, or null. `fit` are those of them that
+ * pass the other checks. `isWary`: a test that has not passed counts as failed.
+ */
+export function whyNoSuccession(
+  { members, rule }: Sight,
+  voters: readonly SeenMember[],
+  fit: readonly SeenMember[],
+  isWary: boolean,
+): string | null {
+  const reports = new Map<Sid, readonly Flaw[]>();
+  const outside = new Map<Sid, string>();
+  for (const member of withRole(members, "leader", "follower")) {
+    const { sid, outlook } = member;
+    if (sid === null) continue;
+    const seen = member.outside.find(isDisabling);
+    if (seen !== undefined) outside.set(sid, `${nameOf(member)}: ${seen.why}`);
+    if (outlook === null) continue;
+    const doubts = isWary ? [...outlook.doubts, ...refusals(member, members)] : [];
+    reports.set(sid, [...outlook.flaws, ...doubts]);
+  }
+  return obstacleOf({
+    voters: [...sidsOf(voters)],
+    fit: [...sidsOf(fit)],
+    leader: leaderOf(voters)?.sid ?? null,
+    isQuorum: (sids) => rule?.holds(sids) === true,
+    outside,
+  }, reports);
+}
+
+/** A member that tests itself also answers tests. It is mute only if it refuses the certificate. */
+const refusals = ({ outlook }: SeenMember, members: readonly SeenMember[]): Flaw[] =>
+  members.filter(({ sid, outlook: own }) =>
+    own !== null && sid !== null && outlook?.mute.includes(sid)
+  )
+    .map(({ sid }) => ({
+      code: "election-port-unreachable",
+      other: sid,
+      why: "it closes the connection at once; its log has the reason",
+    }));
+
+/** For the end of the line with the verdict. Empty if all was checked. */
+export function notChecked({ members }: Sight): string {
+  const all = active(members);
+  const voters = withRole(members, "leader", "follower");
+  const untesting = all.filter(({ outlook }) => outlook === null);
+  const alone = untesting.filter((member) => !voters.includes(member));
+  const mute = untesting.filter((member) => voters.includes(member));
+  const unreached = voters.length < 2
+    ? []
+    : voters.filter((member) => !member.isKnockedAt && testersOf(member, members).length === 0);
+  const open = all.filter((member) => doubtsOf(member, members).length > 0);
+  const parts = [
+    [mute, `whether ${namesOf(mute)} can write new files and connect to the others`],
+    [alone, `whether ${namesOf(alone)} can write new files`],
+    [unreached, `the ports and certificates of ${namesOf(unreached)}`],
+    [open, `tests of ${namesOf(open)} that have not ended`],
+  ] as const;
+  const texts = parts.filter(([some]) => some.length > 0).map(([, text]) => text);
+  return texts.length === 0 ? "" : `; not checked: ${texts.join("; ")}`;
+}

@@ -1,0 +1,81 @@
+// Asks zkpeer members what their self-tests have found, and waits for the tests that are under way.
+
+import { lostMarksIn } from "../../server/admin/lost_history.ts";
+import { type Outlook, outlookIn } from "../../server/admin/outlook.ts";
+import { outlookRequest } from "../../server/admin/outlook_request.ts";
+import { processMarkIn } from "../../server/admin/process_mark.ts";
+import { active, doubtsOf, type SeenMember } from "../../server/admin/sight.ts";
+import { treeMarkIn } from "../../server/admin/tree_mark.ts";
+import type { Millis } from "../../ports.ts";
+import type { Probe } from "./probe.ts";
+import { pause, type Remote } from "./remote.ts";
+
+const POLL_MS: Millis = 100;
+
+const UNTOLD: Outlook = {
+  flaws: [],
+  doubts: [{ code: "disk-fails", other: null, why: "it has not told the results of its tests" }],
+  mute: [],
+};
+
+/** Adds the outlooks. While `left` has time, it asks again until no doubt remains. */
+export async function withOutlooks<Row extends SeenMember & { readonly probe: Probe }>(
+  remote: Remote,
+  rows: readonly Row[],
+  ageMs: Millis | null,
+  left: () => Millis,
+): Promise<Row[]> {
+  const ask = async (row: Row, age: Millis | null) => ({
+    ...row,
+    ...await outlookOf(row.probe, age),
+  });
+  let found = await Promise.all(rows.map(async (row) => {
+    if (row.facts.state === "looking") return { ...row, ...await askOutsider(row.probe) };
+    return active([row]).at(0)?.facts.isZkpeer === true ? await ask(row, ageMs) : row;
+  }));
+  const isOpen = (row: Row): boolean => doubtsOf(row, found).length > 0;
+  while (found.some(isOpen) && left() > 0) {
+    await pause(remote, POLL_MS);
+    found = await Promise.all(
+      found.map((row) => isOpen(row) ? ask(row, row.outlook === UNTOLD ? ageMs : null) : row),
+    );
+  }
+  return found;
+}
+
+/** The outlook is null if the server keeps answering without one. */
+export async function outlookOf(probe: Probe, ageMs: Millis | null): Promise<Partial<SeenMember>> {
+  const answer = await askFor(probe, ageMs);
+  if (!/^Mode: /m.test(answer)) return { outlook: UNTOLD };
+  const outlook = outlookIn(answer);
+  if (outlook === null) return { outlook };
+  return {
+    outlook,
+    tree: treeMarkIn(answer),
+    processMark: processMarkIn(answer),
+    lost: lostMarksIn(answer),
+  };
+}
+
+/** This may explain why a member does not serve. It does not say whether it is a zkpeer. */
+async function askOutsider(probe: Probe): Promise<Partial<SeenMember>> {
+  const text = await askFor(probe, null);
+  const outlook = outlookIn(text);
+  return {
+    outlook: outlook && { ...outlook, doubts: [] },
+    processMark: processMarkIn(text),
+    lost: lostMarksIn(text),
+  };
+}
+
+/** The text is empty if no answer came. */
+async function askFor(probe: Probe, ageMs: Millis | null): Promise<string> {
+  for (let tries = 1;; tries++) {
+    const place = { ...probe.place, admin: null };
+    const answer = await probe.ask(outlookRequest(ageMs), undefined, place);
+    if (typeof answer !== "string" && answer.state !== "looking") return "";
+    const text = typeof answer === "string" ? answer : "";
+    // A server also answers without its outlook if the word has arrived before the rest.
+    if (tries === 3 || outlookIn(text) !== null) return text;
+  }
+}

@@ -1,0 +1,151 @@
+// Checks from this machine the ports that no zkpeer tests, as in an ensemble of Java
+// servers: whether they accept a connection, and when their certificates end. Each check costs lines
+// in the member's log, so only the question whether a member may stop makes it.
+
+import { addressesText, differencesIn } from "../../server/admin/addresses.ts";
+import { certificateFlaw, type Flaw } from "../../server/admin/outlook.ts";
+import {
+  active,
+  leaderOf,
+  type Line,
+  type SeenFlaw,
+  type SeenMember,
+  testersOf,
+} from "../../server/admin/sight.ts";
+import { isAnyHost } from "../../base/address.ts";
+import { Fault, plainReason } from "../../base/errors.ts";
+import type { Membership } from "../../server/config/dynamic_config.ts";
+import {
+  knockAtAny,
+  knockAtElectionPort,
+  knockAtQuorumPort,
+  type Knocked,
+  type KnockPorts,
+} from "../../server/peer/self_test/knock.ts";
+import type { Address, Millis } from "../../ports.ts";
+import { certificateIn, clientHello } from "../../server/tls/hello.ts";
+import { livesOf } from "../../server/tls/stores.ts";
+import type { Probe } from "./probe.ts";
+import type { Target } from "./target.ts";
+import { exchange } from "./words.ts";
+
+/** How long each try may take. One lost packet must not decide. */
+const TRIES: readonly Millis[] = [2000, 5000];
+
+export async function withOutside<Row extends SeenMember & { readonly probe: Probe }>(
+  target: Target,
+  rows: readonly Row[],
+  { members }: Membership,
+): Promise<Row[]> {
+  const differences = differencesIn(rows);
+  const checkAt = async (row: Row, { addresses }: Line): Promise<Flaw[]> => {
+    const portsOf = (kind: "electionPort" | "quorumPort"): Address[] =>
+      addresses.map((address) => ({
+        host: isAnyHost(address.host) ? row.probe.place.client.host : address.host,
+        port: address[kind],
+      }));
+    // A leader would log errors, and its followers show that its port is open.
+    const quorum = row === leaderOf(rows) ? [] : portsOf("quorumPort");
+    return (await Promise.all([
+      checkElectionPort(target, portsOf("electionPort")),
+      check(target, "quorum", quorum),
+    ])).flat();
+  };
+  /** A failure is due to the address only if the member can be reached at its own. */
+  const blamed = async (row: Row, line: Line): Promise<SeenFlaw[]> => {
+    const [flaws, at] = [await checkAt(row, line), addressesText(line)];
+    const found = differences.find((one) => one.member === row && addressesText(one.other) === at);
+    if (found === undefined || !flaws.some(isUnreachable)) return flaws;
+    const atOwn = await checkAt(row, found.own);
+    return atOwn.some(isUnreachable)
+      ? flaws
+      : [...flaws.map((flaw) => ({ ...flaw, at })), ...atOwn];
+  };
+  const results = await Promise.all(rows.map(async (row) => {
+    // The leader's lines may lack a new member.
+    const [line] = [members, row.probe.membership?.members]
+      .flatMap((lines) => row.sid === null ? [] : lines?.get(row.sid) ?? []);
+    const isUntested = active([row]).length > 0 && line?.role === "participant" &&
+      testersOf(row, rows).length === 0;
+    const others = differences.filter(({ member, other, holders }) =>
+      member === row && holders.every(({ outlook }) => outlook === null) &&
+      !(isUntested && addressesText(other) === addressesText(line))
+    );
+    const [usual, ...more] = await Promise.all([
+      isUntested ? blamed(row, line) : null,
+      ...others.map(({ other }) => blamed(row, other)),
+    ]);
+    return { usual, more: more.flat().filter(({ at }) => at !== undefined) };
+  }));
+  // A firewall may rightly keep this machine from all election ports.
+  const tried = results.flatMap(({ usual }) => usual === null ? [] : [usual]);
+  const isAdmitted = tried.length === 0 ||
+    tried.some((flaws) => flaws.every((flaw) => !isUnreachable(flaw) || flaw.at !== undefined)) ||
+    await isOnAny(target, [...members.values()].flatMap(({ addresses }) => addresses));
+  return rows.map((row, i) => {
+    const { usual, more } = results[i];
+    const flaws = isAdmitted ? usual : null;
+    return {
+      ...row,
+      isKnockedAt: flaws !== null,
+      outside: [...row.outside, ...flaws ?? [], ...more],
+    };
+  });
+}
+
+const isUnreachable = ({ code }: Flaw): boolean => code === "port-closed";
+
+const plainPorts = ({ plainNetwork, newClock }: Target): KnockPorts => ({
+  network: plainNetwork,
+  newClock,
+  sasl: null,
+});
+
+async function checkElectionPort(target: Target, ports: readonly Address[]): Promise<Flaw[]> {
+  if (target.membersUseTls === true) {
+    const hello = String.fromCharCode(...clientHello(target.random.bytes(32, "TLS hello")));
+    const { bytes } = await exchange(plainPorts(target), ports[0], hello, TRIES[1], true);
+    const certificate = certificateIn(bytes);
+    if (certificate !== null) {
+      const lives = livesOf([certificate], []);
+      const flaw = certificateFlaw({ use: "members", lives }, target.newClock().now().wall);
+      return flaw === null ? [] : [flaw];
+    }
+  }
+  return await check(target, "election", ports);
+}
+
+async function check(
+  target: Target,
+  kind: "election" | "quorum",
+  ports: readonly Address[],
+): Promise<Flaw[]> {
+  if (ports.length === 0) return [];
+  const knock = kind === "election" ? knockAtElectionPort : knockAtQuorumPort;
+  let why = "";
+  for (const within of TRIES) {
+    const { fault, isSeen } = await new Promise<Knocked>((done) =>
+      knockAtAny(knock, plainPorts(target), ports, within, done)
+    );
+    // We have no keys and no login, so a member may close the connection in any way.
+    if (fault === null || (isSeen && fault.code !== "TIMEOUT")) return [];
+    why = `its ${kind} port cannot be reached from here: ${plainReason(fault)}`;
+  }
+  return [{ code: "port-closed", other: null, why }];
+}
+
+/** Whether this machine has one of these addresses. */
+async function isOnAny(
+  { plainNetwork }: Target,
+  addresses: readonly { readonly host: string }[],
+): Promise<boolean> {
+  const isOwn = (host: string): Promise<boolean> =>
+    new Promise((done) => {
+      const listener = plainNetwork.listen({ host, port: 0 }, (link) => link.destroy(), (bound) => {
+        listener.close();
+        done(!(bound instanceof Fault));
+      });
+    });
+  const hosts = new Set(addresses.map(({ host }) => host).filter((host) => !isAnyHost(host)));
+  return (await Promise.all([...hosts].map(isOwn))).includes(true);
+}
