@@ -33,7 +33,7 @@ export {
   type TestbedState,
 } from "./lib/testbed/embed.ts";
 export type { RoleName } from "./lib/server/requests/request.ts";
-export type { Level, Trace } from "./lib/ports.ts";
+export type { Level, Trace } from "./lib/base/trace.ts";
 export * from "./lib/host/wiring/client.ts";
 export type { Epoch, Sid } from "./lib/base/ids.ts";
 export { Input } from "./lib/codec/bytes/input.ts";

@@ -11,11 +11,11 @@ import { closeSync, mkdtempSync, openSync, readSync, rmSync, statSync, writeSync
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import process from "node:process";
+import type { Address } from "../lib/base/address.ts";
 import { Output } from "../lib/codec/bytes/output.ts";
 import { Decoder } from "../lib/tools/capture/decoder.ts";
 import { Summary } from "../lib/tools/capture/output/summary.ts";
 import { TcpWriter, writePcapHeader, writePcapPacket } from "../lib/tools/capture/packets/write.ts";
-import type { Address } from "../lib/ports.ts";
 import { OpCode, PacketType, Xid } from "../lib/codec/txn/opcodes.ts";
 import { countOf, optionsOf } from "./support/options.ts";
 

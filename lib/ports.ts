@@ -2,20 +2,11 @@
 // sockets, files and timers, lib/sim with virtual ones. Results arrive by callback, never by
 // promise, so that a whole ensemble can run in plain calls (docs/internals/architecture.md).
 
-import type { AddressOrder } from "./base/address.ts";
+import type { Address, AddressOrder } from "./base/address.ts";
 import type { CertificateLife } from "./base/certificate_life.ts";
 import type { ClientTurns, Pace } from "./base/client_turns.ts";
 import type { DiskObstacle, Fault } from "./base/errors.ts";
-
-/** A duration in milliseconds. */
-export type Millis = number;
-
-export interface Instant {
-  /** Monotonic; never goes back. */
-  readonly mono: Millis;
-  /** Since 1970; may jump. */
-  readonly wall: Millis;
-}
+import type { Instant, Millis } from "./base/time.ts";
 
 export interface Clock {
   now(): Instant;
@@ -27,14 +18,6 @@ export interface Clock {
   soon(task: () => void): void;
   /** Runs `task` right after the current event. A chain of such tasks would block other events. */
   afterEvent(task: () => void): void;
-}
-
-/** Where a server listens. */
-export interface Address {
-  /** A name or an IP address; IPv6 without brackets. */
-  readonly host: string;
-  /** The TCP port. */
-  readonly port: number;
 }
 
 export interface Closable {
@@ -279,12 +262,6 @@ export type Done = (fault: Fault | null) => void;
  */
 export type Flushed = (fault: Fault | null, diskMs?: Millis) => void;
 
-export interface Random {
-  /** Uniform in [0, n). `why` names the draw in traces. */
-  below(n: number, why: string): number;
-  bytes(n: number, why: string): Uint8Array;
-}
-
 /** A security context of Kerberos. Its calls throw Fault "PROTOCOL". */
 interface GssContext {
   /** Protects bytes against changes; they stay readable. */
@@ -350,13 +327,4 @@ export interface Processor {
   usedMs(): Millis;
   /** This may take some milliseconds. Empty if there is no limit, or if it cannot be read. */
   groups(): readonly ProcessorGroup[];
-}
-
-/** How important a line of the log is. */
-export type Level = "error" | "warn" | "info" | "debug";
-
-/** Events as data; the shell prints them as log lines. */
-export interface Trace {
-  /** One line of the log. `area` is the part of the server that writes it. */
-  note(level: Level, area: string, text: string, detail?: Readonly<Record<string, unknown>>): void;
 }

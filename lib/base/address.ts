@@ -1,14 +1,20 @@
 // Addresses as people and configurations write them: `host:port`, with brackets around IPv6.
 
+/** Where a server listens. */
+export interface Address {
+  /** A name or an IP address; IPv6 without brackets. */
+  readonly host: string;
+  /** The TCP port. */
+  readonly port: number;
+}
+
 /** Gets the addresses of a name that has several, and returns them in the order to try. */
 export type AddressOrder = (addresses: readonly string[]) => readonly string[];
 
 /** A host as it is written before a colon. */
 export const bracketed = (host: string): string => host.includes(":") ? `[${host}]` : host;
 
-export const addressText = (
-  { host, port }: { readonly host: string; readonly port: number },
-): string => `${bracketed(host)}:${port}`;
+export const addressText = ({ host, port }: Address): string => `${bracketed(host)}:${port}`;
 
 const ANY_HOSTS = new Set(["0.0.0.0", "::", "[::]", "0:0:0:0:0:0:0:0"]);
 
@@ -20,9 +26,8 @@ export const isLoopback = (host: string): boolean =>
   /^(localhost|127(\.\d+){3}|0:0:0:0:0:0:0:1)$/.test(javaHost(host.toLowerCase()));
 
 /** The address of a listener; an empty host means all addresses of the machine. */
-export const listenerText = (
-  { host, port }: { readonly host: string; readonly port: number },
-): string => addressText({ host: host === "" ? "*" : host, port });
+export const listenerText = ({ host, port }: Address): string =>
+  addressText({ host: host === "" ? "*" : host, port });
 
 /** Reads what {@link addressText} prints, else null. With `usualPort`, the port may be left out. */
 export function parseAddress(

@@ -1,7 +1,7 @@
 // For messages about what other programs do, perhaps a thousand times a second: each is reported at
 // once, and then once per interval with how often it happened.
 
-import type { Millis } from "../ports.ts";
+import type { Millis } from "./time.ts";
 
 /** Callers choose the keys. With more of them than this, the oldest is reported again too early. */
 const KEYS_MAX = 1000;

@@ -4,7 +4,7 @@ import { healthOf, mayStop } from "../server/admin/health.ts";
 import { leaderOf, sidsOf, type Sight, withRole } from "../server/admin/sight.ts";
 import { addressText } from "../base/address.ts";
 import type { Sid } from "../base/ids.ts";
-import type { Millis } from "../ports.ts";
+import type { Millis } from "../base/time.ts";
 import { Monitor, TESTS_MS } from "../tools/remote/monitor.ts";
 import { askToStepDown, nextLeader } from "../tools/remote/step_down.ts";
 import { USUAL_PORTS } from "../tools/remote/target.ts";

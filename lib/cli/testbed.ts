@@ -2,8 +2,8 @@
 // prints one line of JSON when it serves, takes orders over HTTP, and ends with the test.
 
 import process from "node:process";
+import type { Trace } from "../base/trace.ts";
 import { exitWithin } from "../host/system/process.ts";
-import type { Trace } from "../ports.ts";
 import { startEnsemble, startServer } from "../testbed/embed.ts";
 import { command, Refusal } from "./frame/command.ts";
 import type { CliIo } from "./frame/io.ts";

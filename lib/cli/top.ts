@@ -1,8 +1,8 @@
 // `zkpeer top`: which clients and paths make the load of an ensemble.
 
 import { setTimeout as wait } from "node:timers/promises";
+import type { Millis } from "../base/time.ts";
 import { type Status, statusOf } from "../server/admin/status.ts";
-import type { Millis } from "../ports.ts";
 import { Monitor } from "../tools/remote/monitor.ts";
 import { UsageReader } from "../tools/remote/usage.ts";
 import { readableJson } from "../base/text/safe.ts";

@@ -4,10 +4,11 @@
 //
 // Each call ends in `throwAtCaller`. The frequent ones use `try`, which costs no further promise.
 
+import type { Address } from "../base/address.ts";
 import { present } from "../base/assert.ts";
 import type { SessionId } from "../base/ids.ts";
 import type { Output } from "../codec/bytes/output.ts";
-import type { Address, Clock, Network } from "../ports.ts";
+import type { Clock, Network } from "../ports.ts";
 import { readWhoAmIResponse, writeSyncRequest } from "../codec/records/client.ts";
 import type { Stat } from "../codec/records/data.ts";
 import { ErrorCode, OpCode } from "../codec/txn/opcodes.ts";

@@ -5,11 +5,12 @@
 //   connecting → connected ⇄ suspended → lost → closed
 //                    ↑_____________________|   the session has survived, or was renewed
 
-import { addressText } from "../base/address.ts";
+import { type Address, addressText } from "../base/address.ts";
 import { Fault } from "../base/errors.ts";
 import type { Zxid } from "../base/ids.ts";
+import type { Millis } from "../base/time.ts";
 import type { Output } from "../codec/bytes/output.ts";
-import type { Address, Clock, Millis, Network } from "../ports.ts";
+import type { Clock, Network } from "../ports.ts";
 import type { WatcherEvent } from "../codec/records/client.ts";
 import { ErrorCode, OpCode, opName } from "../codec/txn/opcodes.ts";
 import { BOOLEAN, check, DURATION, FUNCTION, type Kind } from "./arguments.ts";

@@ -1,6 +1,6 @@
 // Repeats work that is safe to repeat, until the connection lets it through.
 
-import type { Millis } from "../ports.ts";
+import type { Millis } from "../base/time.ts";
 import { abortable } from "./async/abort.ts";
 import type { Connection } from "./connection.ts";
 import { isZkError, PASSING_ERRORS } from "./errors.ts";

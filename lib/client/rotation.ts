@@ -2,8 +2,7 @@
 // headless service of Kubernetes has. Each of them comes first in turn, because a member without a
 // quorum accepts connections too.
 
-import type { AddressOrder } from "../base/address.ts";
-import type { Address } from "../ports.ts";
+import type { Address, AddressOrder } from "../base/address.ts";
 
 /** What one attempt dials. */
 export interface Candidate {

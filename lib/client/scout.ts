@@ -2,7 +2,7 @@
 // session is lost, and while it is connected to a read-only server. Its owner decides what a
 // finding means.
 
-import type { Millis } from "../ports.ts";
+import type { Millis } from "../base/time.ts";
 import type { Alarms } from "./async/alarms.ts";
 import { type Finding, probe } from "./probe.ts";
 import type { Rotation } from "./rotation.ts";

@@ -14,9 +14,9 @@ import {
   type SaslCredentials,
 } from "../server/auth/sasl.ts";
 import { Deque } from "../base/deque.ts";
+import type { Instant, Millis } from "../base/time.ts";
 import { Input } from "../codec/bytes/input.ts";
 import { Output } from "../codec/bytes/output.ts";
-import type { Instant, Millis } from "../ports.ts";
 import { readReplyHeader, readWatcherEvent, type WatcherEvent } from "../codec/records/client.ts";
 import { readSaslResponse, writeAuthPacket, writeSaslRequest } from "../codec/records/client.ts";
 import { writeSetWatches, writeSetWatches2 } from "../codec/records/client.ts";

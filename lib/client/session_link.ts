@@ -2,9 +2,10 @@
 // once per turn, sends pings when the session asks for them, and drops a silent link. The owner
 // decides which server is next, and when.
 
-import type { AddressOrder } from "../base/address.ts";
+import type { Address, AddressOrder } from "../base/address.ts";
 import { Fault } from "../base/errors.ts";
-import type { Address, Clock, Closable, Link, Millis, Network } from "../ports.ts";
+import type { Millis } from "../base/time.ts";
+import type { Clock, Closable, Link, Network } from "../ports.ts";
 import type { ClientSession } from "./session.ts";
 
 /** Why there is no link: closed, silent for too long, not reachable, or invalid bytes received. */

@@ -3,7 +3,8 @@
 
 import { performance } from "node:perf_hooks";
 import type { Alarm } from "../base/alarms.ts";
-import type { Clock, Instant, Millis } from "../ports.ts";
+import type { Instant, Millis } from "../base/time.ts";
+import type { Clock } from "../ports.ts";
 import { afterEvent, setAlarm, soon } from "./loop_work.ts";
 
 const nothing = (): void => {};

@@ -6,7 +6,7 @@ import { performance } from "node:perf_hooks";
 import { clearTimeout, setImmediate, setTimeout } from "node:timers";
 import { type Alarm, Alarms } from "../base/alarms.ts";
 import { Deque } from "../base/deque.ts";
-import type { Millis } from "../ports.ts";
+import type { Millis } from "../base/time.ts";
 
 /** The longest timeout of the runtime's timers. With a longer one they fire at once. */
 const LONGEST_TIMER: Millis = 0x7fffffff;

@@ -3,7 +3,7 @@
 
 import { randomBytes, randomInt } from "node:crypto";
 import { assert } from "../base/assert.ts";
-import type { Random } from "../ports.ts";
+import type { Random } from "../base/random.ts";
 
 /** The widest range of `randomInt`. */
 const WIDEST = 2 ** 48 - 1;

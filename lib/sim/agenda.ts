@@ -4,7 +4,7 @@
 // need the heap.
 
 import { Deque } from "../base/deque.ts";
-import type { Millis } from "../ports.ts";
+import type { Millis } from "../base/time.ts";
 
 /** Runs its own tasks: a process that has ended runs none, and a paused one keeps them. */
 export interface Runner {

@@ -11,9 +11,9 @@
 // A zkpeer may take longer only to protect a lock, or for the commit of a move (quorum.md 7.16, 7.17).
 
 import { hex, type SessionId, type Zxid } from "../base/ids.ts";
+import type { Millis } from "../base/time.ts";
 import { Input } from "../codec/bytes/input.ts";
 import { Peer } from "../server/peer/peer.ts";
-import type { Millis } from "../ports.ts";
 import { readReplyHeader, readRequestHeader } from "../codec/records/client.ts";
 import { kindOf } from "../server/requests/op_kinds.ts";
 import { OpCode, opName, Xid } from "../codec/txn/opcodes.ts";

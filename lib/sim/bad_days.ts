@@ -2,8 +2,8 @@
 // (habits.ts). The stories only cause the trouble. answer_check.ts judges how long the clients wait,
 // and lock.ts and session_judge.ts that none of them believes in its lock for too long.
 
+import type { Millis } from "../base/time.ts";
 import { Peer } from "../server/peer/peer.ts";
-import type { Millis } from "../ports.ts";
 import type { Cluster, Node } from "./cluster.ts";
 import { type Habit, HABITS, NOTICING_HABITS, OUR_HABIT } from "./habits.ts";
 import { EPHEMERAL, Lock } from "./lock.ts";

@@ -2,7 +2,7 @@
 // late, a move while a write is under way, and cuts in one or both directions. They have their own
 // stream of random numbers, so a run without them does not change.
 
-import type { Millis } from "../ports.ts";
+import type { Millis } from "../base/time.ts";
 import type { Cluster, Node } from "./cluster.ts";
 import { GOOD_DISK } from "./disk.ts";
 import { type Story, until } from "./story.ts";

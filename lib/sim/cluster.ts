@@ -6,10 +6,10 @@
 import { assert } from "../base/assert.ts";
 import { type Fault, isFault } from "../base/errors.ts";
 import { type Epoch, hex, type Sid, type Zxid } from "../base/ids.ts";
+import type { Level } from "../base/trace.ts";
 import { type Config, loadConfig, type Membership } from "../server/config/config.ts";
 import type { RoleName } from "../server/peer/member.ts";
 import { Peer, type PeerHandler, type PeerPorts } from "../server/peer/peer.ts";
-import type { Level } from "../ports.ts";
 import type { SnapshotInfo } from "../server/store/snapshot/writer.ts";
 import type { TreeDifference } from "../server/tree/digest_check.ts";
 import type { SyncMode } from "../server/zab/serving/catch_up.ts";

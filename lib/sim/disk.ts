@@ -5,9 +5,10 @@
 
 import { type DiskObstacle, Fault } from "../base/errors.ts";
 import type { Zxid } from "../base/ids.ts";
+import type { Millis } from "../base/time.ts";
 import { resultOf } from "../server/store/asking.ts";
 import { LOG, SNAPSHOT, TEMPORARY, zxidOfName } from "../server/store/names.ts";
-import type { Disk, Done, Later, LaterName, Millis } from "../ports.ts";
+import type { Disk, Done, Later, LaterName } from "../ports.ts";
 import { type CrashOutcome, LOG_HEADER, SimFile } from "./file.ts";
 import { type Begun, type Call, type CallKind, OpenFile } from "./open_file.ts";
 import { type Process, ProcessEnded, type SimRandom, type World } from "./world.ts";

@@ -1,7 +1,7 @@
 // A process that runs only in fits, as on a machine that thrashes: it is stalled most of the time,
 // and does a little work between two stalls.
 
-import type { Millis } from "../ports.ts";
+import type { Millis } from "../base/time.ts";
 import type { Process } from "./world.ts";
 
 export interface Fits {

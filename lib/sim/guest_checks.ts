@@ -5,9 +5,9 @@
 
 import { Deque } from "../base/deque.ts";
 import { epochOf, hex, type Sid } from "../base/ids.ts";
+import type { Millis } from "../base/time.ts";
 import { Input } from "../codec/bytes/input.ts";
 import { observersOf, parseMembership, votersOf } from "../server/config/dynamic_config.ts";
-import type { Millis } from "../ports.ts";
 import type { Notification } from "../codec/records/election.ts";
 import { type QuorumPacket, readAckEpoch, readLearnerInfo } from "../codec/records/quorum.ts";
 import { PacketType } from "../codec/txn/opcodes.ts";

@@ -2,8 +2,8 @@
 // with slow disks and stopped processes. The busy clients of the run use them too. At the end, an operator may force fewer members on the
 // ensemble while guests still know the old ones. guest_checks.ts has the rules.
 
+import type { Millis } from "../base/time.ts";
 import { PAUSE_MAX } from "../server/peer/guest/pace.ts";
-import type { Millis } from "../ports.ts";
 import type { Checks } from "./checks.ts";
 import { CLIENT_PORT, type Cluster, ELECTION_PORT, type Node, QUORUM_PORT } from "./cluster.ts";
 import { GuestChecks } from "./guest_checks.ts";

@@ -1,8 +1,8 @@
 // When each client library pings, and when it gives up on a silent server. The rows follow the sources
 // of the libraries. All else that a simulated client does is the code of our own client.
 
+import type { Instant, Millis } from "../base/time.ts";
 import { ClientSession, type SessionHandler, type SessionOptions } from "../client/session.ts";
-import type { Instant, Millis } from "../ports.ts";
 import type { SimRandom } from "./world.ts";
 
 export interface Habit {

@@ -4,7 +4,7 @@
 // that no quorum has, and a member dies while an epoch is founded. It has its own stream of random
 // numbers, so that runs without Java servers do not change.
 
-import type { Millis } from "../ports.ts";
+import type { Millis } from "../base/time.ts";
 import type { Cluster, Kind, Node } from "./cluster.ts";
 import { RELEASES } from "./java/release.ts";
 import type { SimRandom, World } from "./world.ts";

@@ -3,8 +3,8 @@
 // their own stream of random numbers, so a run without them does not change.
 
 import type { SessionId } from "../base/ids.ts";
+import type { Millis } from "../base/time.ts";
 import { Peer } from "../server/peer/peer.ts";
-import type { Millis } from "../ports.ts";
 import { expiryRequest } from "../server/requests/request.ts";
 import { lateWrite } from "./client_faults.ts";
 import type { Cluster, Node } from "./cluster.ts";

@@ -2,8 +2,8 @@
 // of its leader, or of a quorum (quorum.md 7.15). It takes the times at which the bytes reached the
 // machine, which a stalled server does not know.
 
+import type { Millis } from "../base/time.ts";
 import type { Peer } from "../server/peer/peer.ts";
-import type { Millis } from "../ports.ts";
 import {
   type Cluster,
   MOVED_QUORUM_PORT,

@@ -1,7 +1,7 @@
 // Clients that take turns in holding one lock, an ephemeral znode. As with Curator, a client trusts its
 // lock for as long as it is connected. Two must never trust it at the same time.
 
-import type { Millis } from "../ports.ts";
+import type { Millis } from "../base/time.ts";
 import { ErrorCode } from "../codec/txn/opcodes.ts";
 import type { SimClient } from "./workload.ts";
 import type { SimRandom, World } from "./world.ts";

@@ -2,7 +2,7 @@
 // those in which it is most dangerous. Some voter keeps each acknowledged write, so none may be lost.
 // It has its own stream of random numbers, so that runs without it do not change.
 
-import type { Millis } from "../ports.ts";
+import type { Millis } from "../base/time.ts";
 import type { Cluster, Node } from "./cluster.ts";
 import { quorumOf } from "./config_files.ts";
 import {

@@ -4,17 +4,11 @@
 // different time for each end. Must satisfy the same contract as the host's sockets
 // (tests/support/contracts/network.ts).
 
+import type { Address } from "../base/address.ts";
 import { assert } from "../base/assert.ts";
 import { Fault } from "../base/errors.ts";
-import type {
-  Address,
-  Closable,
-  Link,
-  LinkHandler,
-  ListenOptions,
-  Millis,
-  Network,
-} from "../ports.ts";
+import type { Millis } from "../base/time.ts";
+import type { Closable, Link, LinkHandler, ListenOptions, Network } from "../ports.ts";
 import type { Due } from "./agenda.ts";
 import type { Process, SimRandom, World } from "./world.ts";
 

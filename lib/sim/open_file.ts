@@ -3,7 +3,8 @@
 // what is written to a removed file, and nobody is told.
 
 import type { Fault } from "../base/errors.ts";
-import type { Done, Millis } from "../ports.ts";
+import type { Millis } from "../base/time.ts";
+import type { Done } from "../ports.ts";
 import type { SimFile } from "./file.ts";
 import type { Process } from "./world.ts";
 

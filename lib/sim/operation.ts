@@ -3,8 +3,8 @@
 // live ensembles record it.
 
 import type { SessionId, Zxid } from "../base/ids.ts";
+import type { Millis } from "../base/time.ts";
 import type { Reply } from "../client/session.ts";
-import type { Millis } from "../ports.ts";
 import type { Stat } from "../codec/records/data.ts";
 
 /** One operation from its request to its reply, as a client sees it. */

@@ -3,7 +3,7 @@
 // own stream of random numbers, so that runs without it do not change.
 
 import type { Sid, Zxid } from "../base/ids.ts";
-import type { Millis } from "../ports.ts";
+import type { Millis } from "../base/time.ts";
 import type { ReconfigAsked } from "../server/requests/request.ts";
 import { errorName } from "../codec/txn/opcodes.ts";
 import { type Cluster, memberLine, MOVED_QUORUM_PORT, type Node, QUORUM_PORT } from "./cluster.ts";

@@ -4,10 +4,10 @@
 
 import type { Fault } from "../base/errors.ts";
 import { hex } from "../base/ids.ts";
+import type { Millis } from "../base/time.ts";
 import { ClientSession, type Reply } from "../client/session.ts";
 import { type LinkLoss, SessionLink } from "../client/session_link.ts";
 import type { Output } from "../codec/bytes/output.ts";
-import type { Millis } from "../ports.ts";
 import * as records from "../codec/records/client.ts";
 import { readStat } from "../codec/records/data.ts";
 import { errorName, OpCode } from "../codec/txn/opcodes.ts";

@@ -3,7 +3,7 @@
 
 import { Fault } from "../base/errors.ts";
 import { hex, type Sid } from "../base/ids.ts";
-import type { Millis } from "../ports.ts";
+import type { Millis } from "../base/time.ts";
 import { Checks } from "./checks.ts";
 import { Cluster, type Kind, type Node } from "./cluster.ts";
 import { GOOD_DISK } from "./disk.ts";

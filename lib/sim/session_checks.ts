@@ -2,9 +2,9 @@
 // seen. It decides which servers the promises bind: zkpeers and guests do make them, Java servers do not.
 
 import { type Epoch, epochOf, type SessionId } from "../base/ids.ts";
+import type { Millis } from "../base/time.ts";
 import { Input } from "../codec/bytes/input.ts";
 import { Peer } from "../server/peer/peer.ts";
-import type { Millis } from "../ports.ts";
 import { readReplyHeader, type ReplyHeader } from "../codec/records/client.ts";
 import { ErrorCode, Xid } from "../codec/txn/opcodes.ts";
 import { readConnectRequest, readConnectResponse } from "../codec/wire/client.ts";

@@ -8,7 +8,7 @@
 //    to it.
 
 import { hex, type SessionId, type Zxid } from "../base/ids.ts";
-import type { Millis } from "../ports.ts";
+import type { Millis } from "../base/time.ts";
 import { OpCode, Xid } from "../codec/txn/opcodes.ts";
 import { isRefusedMulti, type Txn } from "../codec/txn/txn.ts";
 

@@ -3,7 +3,7 @@
 // smaller.
 
 import type { Sid } from "../base/ids.ts";
-import type { Millis } from "../ports.ts";
+import type { Millis } from "../base/time.ts";
 import { OBSERVER_PORT } from "./cluster.ts";
 import type { Profile } from "./nemesis.ts";
 import type { SimRandom } from "./world.ts";

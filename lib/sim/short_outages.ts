@@ -1,7 +1,7 @@
 // Troubles that are over within two seconds: the links between members drop everything, or a process
 // is paused. A Java ensemble does not notice them, so no member may leave its role (quorum.md 7.14).
 
-import type { Millis } from "../ports.ts";
+import type { Millis } from "../base/time.ts";
 import type { Cluster, Node } from "./cluster.ts";
 import type { Story } from "./story.ts";
 import type { SimClient } from "./workload.ts";

@@ -3,8 +3,8 @@
 // answered until syncLimit. The others then elect a leader, and a rival wants the lock.
 // The old leader may run only in fits, which must not make it answer for longer (quorum.md 7.15).
 
+import type { Millis } from "../base/time.ts";
 import { Peer } from "../server/peer/peer.ts";
-import type { Millis } from "../ports.ts";
 import type { Cluster, Node } from "./cluster.ts";
 import { runInFits } from "./fits.ts";
 import type { Lock } from "./lock.ts";

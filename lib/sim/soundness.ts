@@ -3,7 +3,7 @@
 // answer_check.ts decides what such a member owes to its clients.
 
 import { Deque } from "../base/deque.ts";
-import type { Millis } from "../ports.ts";
+import type { Millis } from "../base/time.ts";
 import { type Cluster, isLearnerPort, MOVED_QUORUM_PORT, type Node } from "./cluster.ts";
 import { quorumOf } from "./config_files.ts";
 import type { SimLink } from "./network.ts";

@@ -1,6 +1,6 @@
 // A story is a generator that causes faults one after another, and yields the times to wait.
 
-import type { Millis } from "../ports.ts";
+import type { Millis } from "../base/time.ts";
 
 export type Story<T = void> = Generator<Millis, T>;
 

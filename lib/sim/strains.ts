@@ -5,7 +5,7 @@
 // own stream of random numbers, so a run without them does not change.
 
 import { MIB } from "../base/memory.ts";
-import type { Millis } from "../ports.ts";
+import type { Millis } from "../base/time.ts";
 import { BAD_DAYS, type BadDay } from "./bad_days.ts";
 import {
   type Cluster,

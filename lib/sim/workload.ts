@@ -5,10 +5,10 @@
 
 import type { Fault } from "../base/errors.ts";
 import { counterOf, hex, type SessionId, type Zxid } from "../base/ids.ts";
+import type { Millis } from "../base/time.ts";
 import type { ClientSession, Reply, SessionState } from "../client/session.ts";
 import { type LinkLoss, SessionLink } from "../client/session_link.ts";
 import type { Output } from "../codec/bytes/output.ts";
-import type { Millis } from "../ports.ts";
 import * as records from "../codec/records/client.ts";
 import { readStat, type Stat } from "../codec/records/data.ts";
 import type { ReconfigAsked } from "../server/requests/request.ts";

@@ -2,7 +2,10 @@
 // that an additional draw in one does not change the others), and a running hash of everything that
 // happens. The same seed gives the same hash on every runtime.
 
-import type { Clock, Instant, Level, Millis, Random, Trace } from "../ports.ts";
+import type { Random } from "../base/random.ts";
+import type { Instant, Millis } from "../base/time.ts";
+import type { Level, Trace } from "../base/trace.ts";
+import type { Clock } from "../ports.ts";
 import { Agenda, type Due } from "./agenda.ts";
 
 /** sfc32: small, fast, and the same on every runtime. */

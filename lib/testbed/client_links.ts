@@ -2,11 +2,12 @@
 // time is moved forward, each connected client is kept alive: in reality it would have sent pings
 // in this time.
 
-import { addressText, javaHost } from "../base/address.ts";
+import { type Address, addressText, javaHost } from "../base/address.ts";
 import { Deque } from "../base/deque.ts";
 import { Fault } from "../base/errors.ts";
+import type { Millis } from "../base/time.ts";
 import { HostClock } from "../host/clock.ts";
-import type { Address, Link, LinkHandler, Millis, Network } from "../ports.ts";
+import type { Link, LinkHandler, Network } from "../ports.ts";
 import { Pings } from "./pings.ts";
 
 /** `write` returns false when more bytes than this wait to be sent, as on a real connection. */

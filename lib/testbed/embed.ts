@@ -4,13 +4,13 @@
 import { existsSync, mkdirSync, readFileSync } from "node:fs";
 import { basename, join } from "node:path";
 import { bracketed } from "../base/address.ts";
+import type { Trace } from "../base/trace.ts";
 import { complaintText, type Config, type HostPort, loadConfig } from "../server/config/config.ts";
 import { homeFolder } from "../host/system/facts.ts";
 import { freePorts, STARTS_MAX } from "../host/net/free_ports.ts";
 import { checkSystem } from "../host/system/runtime.ts";
 import { bothReadings } from "../host/system/whole_path.ts";
 import type { Peer } from "../server/peer/peer.ts";
-import type { Trace } from "../ports.ts";
 import { ChosenPorts } from "./chosen_ports.ts";
 import { folderFor, removeFolder } from "./folder.ts";
 import { type EmbeddedServer, type Surroundings, TestMember } from "./member.ts";

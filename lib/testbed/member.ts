@@ -3,9 +3,9 @@
 // connections.
 
 import { addressText } from "../base/address.ts";
+import type { Trace } from "../base/trace.ts";
 import type { Config } from "../server/config/config.ts";
 import type { Peer, PeerPorts } from "../server/peer/peer.ts";
-import type { Trace } from "../ports.ts";
 import type { RoleName } from "../server/requests/request.ts";
 import { hostPorts } from "../host/wiring/host_ports.ts";
 import type { ChosenPorts } from "./chosen_ports.ts";

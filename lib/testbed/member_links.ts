@@ -2,9 +2,9 @@
 // connect to it, and it can connect to nobody. Connections that exist are not touched, so the
 // testbed restarts the member.
 
-import { addressText } from "../base/address.ts";
+import { type Address, addressText } from "../base/address.ts";
 import { Fault } from "../base/errors.ts";
-import type { Address, Link, Network } from "../ports.ts";
+import type { Link, Network } from "../ports.ts";
 
 export class MemberLinks {
   readonly #cutOff = new Set<number>();

@@ -2,7 +2,8 @@
 // of this machine plus what was added, and an alarm that is due after a move rings at once. The
 // calendar can jump without the timers.
 
-import type { Clock, Instant, Millis } from "../ports.ts";
+import type { Instant, Millis } from "../base/time.ts";
+import type { Clock } from "../ports.ts";
 
 export class MovedTime {
   /** How far timers and calendar are ahead of the machine's. */

@@ -1,7 +1,7 @@
 // What a test can order and see. testbed.ts obeys, and control.ts takes the same orders over HTTP.
 
 import type { SessionId } from "../base/ids.ts";
-import type { Millis } from "../ports.ts";
+import type { Millis } from "../base/time.ts";
 import type { RoleName } from "../server/requests/request.ts";
 
 /** One member in a {@link TestbedState}. */

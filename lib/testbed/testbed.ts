@@ -2,12 +2,13 @@
 // changes the world around the servers and then waits until the servers have reacted. The servers
 // themselves do not know that they are tested.
 
-import { addressText } from "../base/address.ts";
+import { type Address, addressText } from "../base/address.ts";
 import { Fault } from "../base/errors.ts";
 import { hex, parseId, type SessionId } from "../base/ids.ts";
+import type { Millis } from "../base/time.ts";
 import { HostClock } from "../host/clock.ts";
 import { HostHttp } from "../host/net/http.ts";
-import type { Address, Closable, Millis } from "../ports.ts";
+import type { Closable } from "../ports.ts";
 import { expiryRequest, LOCAL } from "../server/requests/request.ts";
 import { answer } from "./control.ts";
 import { removeFolder } from "./folder.ts";

@@ -4,6 +4,7 @@
 import assert from "node:assert/strict";
 import { createServer } from "node:net";
 import { describe, it } from "node:test";
+import type { Address } from "../../lib/base/address.ts";
 import { Fault } from "../../lib/base/errors.ts";
 import type { Sid } from "../../lib/base/ids.ts";
 import { HostClock } from "../../lib/host/clock.ts";
@@ -11,7 +12,7 @@ import { HostNetwork } from "../../lib/host/net/network.ts";
 import { ElectionService } from "../../lib/server/peer/links/election.ts";
 import { electorateOf } from "../../lib/server/peer/settings.ts";
 import { Output } from "../../lib/codec/bytes/output.ts";
-import type { Address, Closable, Link, Network } from "../../lib/ports.ts";
+import type { Closable, Link, Network } from "../../lib/ports.ts";
 import { Process, SimClock, World } from "../../lib/sim/world.ts";
 import {
   GREETING_V1,

@@ -37,11 +37,11 @@ export const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   "codec/bytes": ["base"],
   "codec/records": CODEC,
   "codec/txn": [...CODEC, "codec/records"],
-  "codec/wire": [...RECORDS, "ports"],
+  "codec/wire": RECORDS,
   "server/config": ["base", "base/text"],
   "server/tls": ["base", "base/text", "server/auth"],
   "server/auth": [...RECORDS, "ports"],
-  "server/tree": [...RECORDS, "ports"],
+  "server/tree": RECORDS,
   "server/store": [...RECORDS, "ports", "server/tree"],
   "tools/feed": [...ALL_BELOW_HOST, "ports"],
   "tools/backup": [...RECORDS, "ports", "server/tree", "server/store", "tools/feed"],
@@ -119,9 +119,6 @@ export const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   cli: ["*"],
 };
 
-/** Types of ports.ts that any code may use; the rest is for drivers. */
-const PORT_FACTS = new Set(["Instant", "Millis", "Address", "Trace", "Random"]);
-
 /** Files of layers 4 and 5 that connect ports with machines. */
 const DRIVERS =
   /^lib\/(server\/peer\/(?!settings)[\w/]+|server\/admin\/exchange|client\/(client|connection|session_link|async\/alarms))\.ts$/;
@@ -161,7 +158,6 @@ const PACKAGES: readonly [specifier: RegExp, allowed: RegExp, where: string][] =
 
 interface Import {
   readonly specifier: string;
-  readonly names: string;
   readonly line: number;
 }
 
@@ -178,7 +174,6 @@ function importsOf(source: string, code: string): Import[] {
       const end = source.indexOf(match[2], start);
       found.push({
         specifier: source.slice(start, end),
-        names: match[1],
         line: lineAt(source, match.index),
       });
     }
@@ -199,7 +194,7 @@ const commandOf = (path: string): string | null => /^lib\/cli\/(\w+)/.exec(path)
 export function importFindings(path: string, source: string, code = blank(source)): Finding[] {
   const findings: Finding[] = [];
   const room = roomOf(path);
-  for (const { specifier, names, line } of importsOf(source, code)) {
+  for (const { specifier, line } of importsOf(source, code)) {
     const say = (message: string): void => void findings.push({ path, line, message });
     if (!specifier.startsWith(".")) {
       const rule = PACKAGES.find(([pattern]) => pattern.test(specifier));
@@ -229,22 +224,15 @@ export function importFindings(path: string, source: string, code = blank(source
     const allowed = MAY_IMPORT[room];
     if (allowed === undefined) say(`lib/${room} has no row in the import table`);
     else if (to === room || allowed.includes("*") || allowed.includes(to)) continue;
-    else if (to === "ports" && (DRIVERS.test(path) || onlyFacts(names))) continue;
+    else if (to === "ports" && DRIVERS.test(path)) continue;
     else say(`lib/${room} may not import lib/${to} (${specifier}): ${direction(room, to)}`);
   }
   return findings;
 }
 
 function direction(room: string, to: string): string {
-  if (to === "ports") {
-    return "only drivers use ports; other code takes Instant, Millis, Address, Trace, Random";
-  }
+  if (to === "ports") return "only drivers use ports; the plain types are in lib/base";
   return MAY_IMPORT[to]?.includes(room) ? "an import goes up" : "an import goes sideways";
-}
-
-function onlyFacts(names: string): boolean {
-  const listed = names.replace(/\btype\b/g, "").match(/\w+/g) ?? [];
-  return listed.length > 0 && listed.every((name) => PORT_FACTS.has(name));
 }
 
 function resolve(from: string, specifier: string): string {

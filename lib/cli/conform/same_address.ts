@@ -2,8 +2,7 @@
 // passes.
 
 import { lookup } from "node:dns/promises";
-import { isAnyHost, javaHost } from "../../base/address.ts";
-import type { Address } from "../../ports.ts";
+import { type Address, isAnyHost, javaHost } from "../../base/address.ts";
 
 /** Also under two names, such as `localhost` and 127.0.0.1. */
 export async function isSameAddress(one: Address, other: Address): Promise<boolean> {

@@ -1,11 +1,10 @@
 // `zkpeer conform server`: hands its options to conformServer, and writes the results in every form
 // that was asked for.
 
-import { addressText } from "../../base/address.ts";
+import { type Address, addressText } from "../../base/address.ts";
 import { ZOOKEEPER_VERSION } from "../../base/version.ts";
 import { choose } from "../../tools/conform/groups.ts";
 import { PATIENCE_SECONDS } from "../../tools/conform/run.ts";
-import type { Address } from "../../ports.ts";
 import { conformServer } from "../../host/wiring/conform.ts";
 import { LOGIN } from "../frame/kinds.ts";
 import { type Options, Refusal, type Values } from "../frame/options.ts";

@@ -2,6 +2,7 @@
 
 import { existsSync, realpathSync } from "node:fs";
 import { dirname, join } from "node:path";
+import type { Trace } from "../../base/trace.ts";
 import { noteMissingLogs } from "../../tools/backup/contents.ts";
 import {
   BACKUP_PID,
@@ -15,7 +16,6 @@ import {
 import { HostDisk } from "../../host/disk/disk.ts";
 import { warningForRoot } from "../../host/disk/ownership.ts";
 import { isSameFile } from "../../host/system/whole_path.ts";
-import type { Trace } from "../../ports.ts";
 import type { DataDirs } from "../../server/store/data_dirs.ts";
 import type { ReadingDisk } from "../../server/store/reading_disk.ts";
 import { readable } from "../../base/text/safe.ts";

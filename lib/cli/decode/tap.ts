@@ -6,7 +6,7 @@
 import { readFileSync } from "node:fs";
 import { connect, createServer, type Server, type Socket } from "node:net";
 import { connect as connectTls, createServer as createTlsServer, TLSSocket } from "node:tls";
-import { addressText, parseAddress } from "../../base/address.ts";
+import { type Address, addressText, parseAddress } from "../../base/address.ts";
 import { Fault } from "../../base/errors.ts";
 import type { Side } from "../../tools/capture/packets/piece.ts";
 import { refuseOldDeno } from "../../host/system/runtime.ts";
@@ -14,7 +14,6 @@ import { readStore, SAFE_CONTEXT } from "../../host/tls/credentials.ts";
 import { diskFault } from "../../host/system_errors.ts";
 import { onChunk, pauseReading, resumeReading } from "../../host/net/reading.ts";
 import { serverProblem } from "../../host/tls/tls.ts";
-import type { Address } from "../../ports.ts";
 import { readable } from "../../base/text/safe.ts";
 import type { Certificate } from "../../server/tls/certificate.ts";
 import { pemRemarks } from "../../server/tls/pem_certificates.ts";

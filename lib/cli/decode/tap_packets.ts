@@ -3,10 +3,10 @@
 // ever lost.
 
 import { setImmediate } from "node:timers";
+import type { Address } from "../../base/address.ts";
 import type { Packet } from "../../tools/capture/packets/pcap.ts";
 import type { Side } from "../../tools/capture/packets/piece.ts";
 import { RAW_IP, TcpWriter } from "../../tools/capture/packets/write.ts";
-import type { Address } from "../../ports.ts";
 
 /** How much may wait to be decoded; then forwarding has to wait for the decoder. */
 const WAITING_MAX = 64 << 20;

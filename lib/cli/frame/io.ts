@@ -4,8 +4,8 @@
 import { writeSync } from "node:fs";
 import process from "node:process";
 import type { Readable } from "node:stream";
+import type { Level } from "../../base/trace.ts";
 import { workingFolder } from "../../host/system/process.ts";
-import type { Level } from "../../ports.ts";
 import { isJournal, withPriorities } from "./journal.ts";
 
 const encoder = new TextEncoder();

@@ -2,7 +2,7 @@
 // on each line, and removes that. Any other reader would see the prefix, so it gets none.
 
 import { fstatSync } from "node:fs";
-import type { Level } from "../../ports.ts";
+import type { Level } from "../../base/trace.ts";
 
 type Write = (data: string | Uint8Array, level?: Level) => void;
 

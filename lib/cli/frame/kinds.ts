@@ -1,10 +1,9 @@
 // The kinds of values that options of several commands take. A kind that one command uses stands
 // beside that command.
 
-import { parseAddress } from "../../base/address.ts";
+import { type Address, parseAddress } from "../../base/address.ts";
 import { parseId } from "../../base/ids.ts";
 import { parseLevels } from "../../server/config/log_levels.ts";
-import type { Address } from "../../ports.ts";
 import { parseDuration, parseSize, parseZxidRange } from "../../base/text/amounts.ts";
 
 export interface Kind<T> {

@@ -4,8 +4,8 @@
 // 6.2). The JSON form has one object per line.
 
 import { toHex } from "../../base/hex_bytes.ts";
+import type { Level, Trace } from "../../base/trace.ts";
 import { LEVELS, type LogLevels } from "../../server/config/log_levels.ts";
-import type { Level, Trace } from "../../ports.ts";
 import type { Palette } from "../../base/text/palette.ts";
 import { javaTime } from "../../host/wiring/log_time.ts";
 import { coloursFor } from "./colour.ts";

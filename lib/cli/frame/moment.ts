@@ -2,7 +2,7 @@
 
 import type { Point, Target } from "../../tools/backup/contents.ts";
 import { hex, parseId } from "../../base/ids.ts";
-import type { Millis } from "../../ports.ts";
+import type { Millis } from "../../base/time.ts";
 import { parseDuration } from "../../base/text/amounts.ts";
 import { kind } from "./kinds.ts";
 

@@ -1,6 +1,6 @@
 // What the commands that read saved data share: the option for the logs, and the form of warnings.
 
-import type { Trace } from "../../ports.ts";
+import type { Trace } from "../../base/trace.ts";
 import { readable } from "../../base/text/safe.ts";
 import type { CliIo } from "./io.ts";
 import type { Options } from "./options.ts";

@@ -1,9 +1,8 @@
 // The options of `zkpeer observe` and `zkpeer backup`.
 
-import { parseAddress } from "../../base/address.ts";
+import { type Address, parseAddress } from "../../base/address.ts";
 import { parseId } from "../../base/ids.ts";
 import { CATCH_UP_MAX } from "../../server/peer/guest/gap.ts";
-import type { Address } from "../../ports.ts";
 import { parsePlaces, USUAL_PORTS } from "../../tools/remote/target.ts";
 import { parseDuration, parseSize } from "../../base/text/amounts.ts";
 import {

@@ -1,6 +1,7 @@
 // Turns the arguments of `zkpeer observe` into the observer's configuration, and into the means to
 // ask the members on their client ports.
 
+import type { Address } from "../../base/address.ts";
 import { isFault } from "../../base/errors.ts";
 import { splitRoot } from "../../client/root.ts";
 import type { Config } from "../../server/config/config.ts";
@@ -10,7 +11,6 @@ import { Admission, admitsAnonymous } from "../../tools/observe/admission.ts";
 import { memberLinesFrom } from "../../tools/observe/member_lines.ts";
 import { Members } from "../../tools/observe/members.ts";
 import { guestConfig, refused, servesOnlyTls } from "../../server/peer/guest/config.ts";
-import type { Address } from "../../ports.ts";
 import { type Remote, usesTls } from "../../tools/remote/remote.ts";
 import { memberLines, parsePlaces, USUAL_PORTS } from "../../tools/remote/target.ts";
 import { hostRemote } from "../../host/wiring/connect.ts";

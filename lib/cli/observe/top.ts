@@ -4,6 +4,7 @@
 import { clearInterval, clearTimeout, setInterval, setTimeout } from "node:timers";
 import { addressText } from "../../base/address.ts";
 import { hex } from "../../base/ids.ts";
+import type { Instant } from "../../base/time.ts";
 import { Activity } from "../../tools/observe/activity.ts";
 import {
   type EnsembleFacts,
@@ -16,7 +17,6 @@ import type { Txn } from "../../codec/txn/txn.ts";
 import type { Members } from "../../tools/observe/members.ts";
 import { clientsOf } from "../../tools/remote/facts.ts";
 import { askMember } from "../../tools/remote/words.ts";
-import type { Instant } from "../../ports.ts";
 import type { StateReport } from "../../server/usage/state/report.ts";
 import { SLICE_WORK, TreeState } from "../../server/usage/state/tree_state.ts";
 import type { CliIo } from "../frame/io.ts";

@@ -4,11 +4,11 @@
 import { allowedWords } from "../../server/admin/four_letter.ts";
 import { type Reach, whyHidden, whyShutOut } from "../../server/admin/hiding.ts";
 import { Perm } from "../../server/auth/mod.ts";
-import { addressText, isAnyHost, isLoopback } from "../../base/address.ts";
+import { type Address, addressText, isAnyHost, isLoopback } from "../../base/address.ts";
+import type { Millis } from "../../base/time.ts";
 import type { Config } from "../../server/config/config.ts";
 import { compareVersions } from "../../host/launch/java.ts";
 import { authOptions, clientPortsAt } from "../../server/peer/settings.ts";
-import type { Address, Millis } from "../../ports.ts";
 import { askAdmin } from "../../tools/remote/words.ts";
 import { ROOT } from "../../server/tree/nodes.ts";
 import type { Tree } from "../../server/tree/tree.ts";

@@ -3,12 +3,12 @@
 
 import { ExitCode } from "../../base/errors.ts";
 import { hex } from "../../base/ids.ts";
+import type { Trace } from "../../base/trace.ts";
 import { VERSION } from "../../base/version.ts";
 import type { Config } from "../../server/config/config.ts";
 import { tuneEngine } from "../../host/system/engine.ts";
 import { memoryLimit, memorySource } from "../../host/system/memory_limit.ts";
 import { wholePath } from "../../host/system/whole_path.ts";
-import type { Trace } from "../../ports.ts";
 import { numberText, sizeText } from "../../base/text/amounts.ts";
 import { readable } from "../../base/text/safe.ts";
 import { columns } from "../../base/text/table.ts";

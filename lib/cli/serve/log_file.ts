@@ -1,10 +1,10 @@
 // Copies the log of a server to a file, with the limits of Java's sample logging configuration.
 
 import { stripVTControlCharacters } from "node:util";
+import type { Level } from "../../base/trace.ts";
 import { callsOffTheLoop } from "../../host/disk/file_thread.ts";
 import { RollingFile } from "../../host/disk/rolling_file.ts";
 import { wholePath } from "../../host/system/whole_path.ts";
-import type { Level } from "../../ports.ts";
 import type { CliIo } from "../frame/io.ts";
 
 const BYTES_MAX = 256 << 20;

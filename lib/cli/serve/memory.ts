@@ -1,6 +1,7 @@
 // Decides whether ZK_SERVER_HEAP counts for `zkpeer serve`, and logs the memory that results.
 
 import { MIB } from "../../base/memory.ts";
+import type { Trace } from "../../base/trace.ts";
 import {
   HEAP_MIN_MIB,
   heapMib,
@@ -8,7 +9,6 @@ import {
   memoryLimit,
   memorySource,
 } from "../../host/system/memory_limit.ts";
-import type { Trace } from "../../ports.ts";
 import { limitsFor } from "../../server/requests/limits.ts";
 import type { ServeOptions } from "./options.ts";
 

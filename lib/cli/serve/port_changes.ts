@@ -1,7 +1,7 @@
 // Compares the sockets on which the running server listens with those that zkpeer would open, in
 // both directions, and names the setting that makes them equal.
 
-import { addressText } from "../../base/address.ts";
+import { type Address, addressText } from "../../base/address.ts";
 import { Fault } from "../../base/errors.ts";
 import type { Config, HostPort } from "../../server/config/config.ts";
 import { ALL_IPV4 } from "../../host/net/any_host.ts";
@@ -13,7 +13,6 @@ import {
   observerMasterAddresses,
   quorumAddresses,
 } from "../../server/peer/settings.ts";
-import type { Address } from "../../ports.ts";
 import type { Loss } from "./losses.ts";
 
 const IPV4_FLAG = "-Djava.net.preferIPv4Stack=true";

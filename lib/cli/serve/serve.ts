@@ -4,6 +4,7 @@
 import { existsSync } from "node:fs";
 import process from "node:process";
 import type { Fault } from "../../base/errors.ts";
+import type { Trace } from "../../base/trace.ts";
 import { listenerAddress } from "../../host/net/address_order.ts";
 import { boundHost } from "../../host/net/any_host.ts";
 import { releaseMemory, tuneEngine } from "../../host/system/engine.ts";
@@ -30,7 +31,6 @@ import type { ConfigSource } from "../../server/peer/operators/reload.ts";
 import { auditOf } from "../../server/peer/operators/audit.ts";
 import { STATE_TEXT, stateOf } from "../../server/peer/operators/state_report.ts";
 import { Peer } from "../../server/peer/peer.ts";
-import type { Trace } from "../../ports.ts";
 import { versionDirs } from "../../server/store/data_dirs.ts";
 import { inUseBy, javaServerOn } from "../../host/wiring/java_servers.ts";
 import { logLoopback, loopbackComplaints } from "../../host/wiring/loopback_check.ts";

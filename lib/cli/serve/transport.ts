@@ -1,12 +1,12 @@
 // Chooses what carries the links of a server, and names it in the log.
 
 import { GIB } from "../../base/memory.ts";
+import type { Trace } from "../../base/trace.ts";
 import type { Config } from "../../server/config/config.ts";
 import { loadPoller, mayHaveEpoll } from "../../host/net/epoll/load.ts";
 import { flagSignals } from "../../host/net/epoll/signal_flag.ts";
 import { epollNetwork } from "../../host/net/epoll/sockets.ts";
 import { memoryLimit } from "../../host/system/memory_limit.ts";
-import type { Trace } from "../../ports.ts";
 import { type NetworkOf, overNodeNet } from "../../host/wiring/host_ports.ts";
 
 const HEARD_SIGNALS = ["SIGTERM", "SIGINT", "SIGHUP", "SIGQUIT", "SIGUSR2"];

@@ -1,6 +1,7 @@
 // Any number of alarms on a Clock, which has only one.
 
-import type { Clock, Millis } from "../../ports.ts";
+import type { Millis } from "../../base/time.ts";
+import type { Clock } from "../../ports.ts";
 
 interface Alarm {
   at: Millis;

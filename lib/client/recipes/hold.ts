@@ -6,7 +6,7 @@
 // depend on the link, so a holder may choose to keep its lock while it connects again.
 
 import type { SessionId } from "../../base/ids.ts";
-import type { Millis } from "../../ports.ts";
+import type { Millis } from "../../base/time.ts";
 import { ErrorCode } from "../../codec/txn/opcodes.ts";
 import { abortable, onAbort } from "../async/abort.ts";
 import { ZkError } from "../errors.ts";

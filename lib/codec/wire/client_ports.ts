@@ -1,8 +1,7 @@
 // The line with which a member tells its client ports in the answer to a knock (extensions.md). An
 // observer needs them, and a `server.N` line often lacks them.
 
-import { addressText, isAnyHost, parseAddress } from "../../base/address.ts";
-import type { Address } from "../../ports.ts";
+import { type Address, addressText, isAnyHost, parseAddress } from "../../base/address.ts";
 
 /** Empty if there are no ports. */
 export const clientPortsLine = (ports: readonly Address[]): string =>

@@ -4,13 +4,12 @@
 //
 // Must agree with Java's QuorumCnxManager.InitialMessage and FastLeaderElection.
 
-import { addressText } from "../../base/address.ts";
+import { type Address, addressText } from "../../base/address.ts";
 import { Fault } from "../../base/errors.ts";
 import { epochOf, type Sid } from "../../base/ids.ts";
 import { Input } from "../bytes/input.ts";
 import { Output } from "../bytes/output.ts";
 import type { Notification } from "../records/election.ts";
-import type { Address } from "../../ports.ts";
 
 /** First long of the greeting when it is not a sid: one address (3.5.0+) or several (3.6.0+). */
 export const GREETING_V1 = -65536n;

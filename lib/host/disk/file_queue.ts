@@ -9,7 +9,8 @@
 import { dirname } from "node:path";
 import { Deque } from "../../base/deque.ts";
 import type { Fault } from "../../base/errors.ts";
-import type { Done, Flushed, Millis } from "../../ports.ts";
+import type { Millis } from "../../base/time.ts";
+import type { Done, Flushed } from "../../ports.ts";
 import type { Ended, FileCalls } from "./file_calls.ts";
 import type { FlushWaiter } from "./flush_waiter.ts";
 import { withHandleLater } from "./handles.ts";

@@ -8,7 +8,7 @@
 //   DURABLE   set by the thread after the flush, before it rings. A failure comes as a message
 //   LEAVE     set by the loop, which has a message for the thread; the thread first ends its flush
 
-import type { Millis } from "../../ports.ts";
+import type { Millis } from "../../base/time.ts";
 import type { Bell } from "../net/epoll/poller.ts";
 import { SHORT_FLUSH } from "./patience.ts";
 

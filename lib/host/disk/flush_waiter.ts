@@ -1,7 +1,7 @@
 // Writes and flushes a file without a thread: the event loop waits for the device. patience.ts decides whether
 // the device is fast enough for that.
 
-import type { Millis } from "../../ports.ts";
+import type { Millis } from "../../base/time.ts";
 import type { Calls } from "./file_calls.ts";
 import { Patience } from "./patience.ts";
 import { afterOwnCall } from "./stopwatch.ts";

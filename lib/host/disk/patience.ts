@@ -2,7 +2,7 @@
 // that takes less time than to wake a thread and to be woken by it. But nobody is served meanwhile, so
 // slow flushes may block the loop for only a hundredth of the time. A member never waits for its disk.
 
-import type { Millis } from "../../ports.ts";
+import type { Millis } from "../../base/time.ts";
 import { afterEvent } from "../loop_work.ts";
 
 /** The loop never waits for a flush of more bytes. The writes of 200 waiting sessions fit. */

@@ -8,7 +8,7 @@
 import process from "node:process";
 import { setTimeout } from "node:timers";
 import type { Alarm } from "../../base/alarms.ts";
-import type { Millis } from "../../ports.ts";
+import type { Millis } from "../../base/time.ts";
 import { setAlarm } from "../loop_work.ts";
 
 /** At most this much of each pause counts for the disk. It is far below what `status` calls slow. */

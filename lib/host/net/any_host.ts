@@ -2,9 +2,9 @@
 // of IPv4 and IPv6, unless java.net.preferIPv4Stack is set. Our runtimes take it for IPv4 alone.
 
 import process from "node:process";
-import { addressText, isAnyHost } from "../../base/address.ts";
+import { type Address, addressText, isAnyHost } from "../../base/address.ts";
 import { Fault } from "../../base/errors.ts";
-import type { Address, BoundAddress, Closable } from "../../ports.ts";
+import type { BoundAddress, Closable } from "../../ports.ts";
 import { procText } from "../system/proc.ts";
 import { listenFault } from "../system_errors.ts";
 import { type IpFlags, listenerAddress } from "./address_order.ts";

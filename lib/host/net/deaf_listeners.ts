@@ -5,7 +5,8 @@
 import type { ListenOptions, Server } from "node:net";
 import process from "node:process";
 import { clearInterval, setInterval } from "node:timers";
-import type { Closable, Millis } from "../../ports.ts";
+import type { Millis } from "../../base/time.ts";
+import type { Closable } from "../../ports.ts";
 import { hasHandles } from "../disk/handles.ts";
 
 export const LOOK_EVERY: Millis = 250;

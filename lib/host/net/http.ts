@@ -10,17 +10,10 @@ import {
   type Server,
   type ServerResponse,
 } from "node:http";
+import type { Address } from "../../base/address.ts";
 import type { Fault } from "../../base/errors.ts";
-import type {
-  Address,
-  Closable,
-  Http,
-  HttpExchange,
-  HttpOptions,
-  Link,
-  Millis,
-  Network,
-} from "../../ports.ts";
+import type { Millis } from "../../base/time.ts";
+import type { Closable, Http, HttpExchange, HttpOptions, Link, Network } from "../../ports.ts";
 import { awaited } from "../loop_work.ts";
 import { LinkStream } from "./link_stream.ts";
 import { HostNetwork } from "./network.ts";

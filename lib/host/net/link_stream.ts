@@ -3,7 +3,8 @@
 
 import { Duplex } from "node:stream";
 import { clearTimeout, setTimeout } from "node:timers";
-import type { Link, Millis } from "../../ports.ts";
+import type { Millis } from "../../base/time.ts";
+import type { Link } from "../../ports.ts";
 import { loopWork } from "../loop_work.ts";
 
 /** A stream with what tls.ts, SocketLink and node:http use of a socket. */

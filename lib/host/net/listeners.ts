@@ -3,9 +3,8 @@
 
 import { networkInterfaces } from "node:os";
 import process from "node:process";
-import { addressText, javaHost } from "../../base/address.ts";
+import { type Address, addressText, javaHost } from "../../base/address.ts";
 import { Fault } from "../../base/errors.ts";
-import type { Address } from "../../ports.ts";
 import { type IpFlags, listenerAddress, USUAL_IP_FLAGS } from "./address_order.ts";
 import { ALL_IPV4, boundHost } from "./any_host.ts";
 import { procText } from "../system/proc.ts";

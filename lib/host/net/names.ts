@@ -6,7 +6,7 @@
 import { lookup, promises } from "node:dns";
 import { isIP } from "node:net";
 import { clearTimeout, setTimeout } from "node:timers";
-import type { Millis } from "../../ports.ts";
+import type { Millis } from "../../base/time.ts";
 import { awaited } from "../loop_work.ts";
 
 /** `isOld`: the look-up has failed, and these are the last known addresses. */

@@ -3,17 +3,10 @@
 // receives its answer. This file dials names; a transport knows only IP addresses.
 
 import { createServer, isIP } from "node:net";
-import { type AddressOrder, addressText } from "../../base/address.ts";
+import { type Address, type AddressOrder, addressText } from "../../base/address.ts";
 import { Fault } from "../../base/errors.ts";
-import type {
-  Address,
-  Closable,
-  DialOptions,
-  Link,
-  ListenOptions,
-  Millis,
-  Network,
-} from "../../ports.ts";
+import type { Millis } from "../../base/time.ts";
+import type { Closable, DialOptions, Link, ListenOptions, Network } from "../../ports.ts";
 import { HostClock } from "../clock.ts";
 import { type Names, SYSTEM_NAMES } from "./names.ts";
 import { PLAIN_TCP, type SocketSecurity } from "../tls/security.ts";

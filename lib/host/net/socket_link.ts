@@ -4,10 +4,11 @@
 
 import type { Socket } from "node:net";
 import { clearTimeout, setTimeout } from "node:timers";
-import { addressText } from "../../base/address.ts";
+import { type Address, addressText } from "../../base/address.ts";
 import { Fault } from "../../base/errors.ts";
 import type { ClientTurns } from "../../base/client_turns.ts";
-import type { Address, Closable, Link, LinkHandler, Millis } from "../../ports.ts";
+import type { Millis } from "../../base/time.ts";
+import type { Closable, Link, LinkHandler } from "../../ports.ts";
 import { loopWork, soon } from "../loop_work.ts";
 import { onChunk, pauseReading, resumeReading } from "./reading.ts";
 import { SendQueue } from "./send_queue.ts";

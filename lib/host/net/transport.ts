@@ -2,8 +2,10 @@
 // library. Above either one, `secured` lets a connection pass its security before it becomes a Link.
 
 import type { Socket } from "node:net";
+import type { Address } from "../../base/address.ts";
 import { Fault } from "../../base/errors.ts";
-import type { Address, Closable, DialOptions, Link, ListenOptions, Millis } from "../../ports.ts";
+import type { Millis } from "../../base/time.ts";
+import type { Closable, DialOptions, Link, ListenOptions } from "../../ports.ts";
 import type { SocketSecurity } from "../tls/security.ts";
 import { SocketLink } from "./socket_link.ts";
 

@@ -8,7 +8,7 @@ import process from "node:process";
 import { setTimeout } from "node:timers";
 import { setTimeout as delay } from "node:timers/promises";
 import type { Steps } from "../../base/steps.ts";
-import type { Millis } from "../../ports.ts";
+import type { Millis } from "../../base/time.ts";
 import { loopWork } from "../loop_work.ts";
 import { collectQuickly, releaseMemory } from "./engine.ts";
 import { memoryLimit } from "./memory_limit.ts";

@@ -2,7 +2,8 @@
 // groups have held it back.
 
 import process from "node:process";
-import type { Millis, Processor, ProcessorGroup } from "../../ports.ts";
+import type { Millis } from "../../base/time.ts";
+import type { Processor, ProcessorGroup } from "../../ports.ts";
 import { groupFolders, type Read, readFiles, textsIn } from "./control_groups.ts";
 
 /** Each list of files gives the statistics, then the quota and its period. */

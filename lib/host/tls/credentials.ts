@@ -10,7 +10,8 @@ import process from "node:process";
 import { createSecureContext, getCiphers, type SecureContext } from "node:tls";
 import type { CertificateLife } from "../../base/certificate_life.ts";
 import { Fault } from "../../base/errors.ts";
-import type { Millis, Trace } from "../../ports.ts";
+import type { Millis } from "../../base/time.ts";
+import type { Trace } from "../../base/trace.ts";
 import {
   type Certificate,
   keyWeakness,

@@ -5,7 +5,7 @@
 import { concat } from "@std/bytes";
 import { get, type IncomingMessage } from "node:http";
 import { get as getSecure } from "node:https";
-import type { Millis } from "../../ports.ts";
+import type { Millis } from "../../base/time.ts";
 import type { Proof, Proofs } from "../../server/tls/chain.ts";
 import { Der, Tag } from "../../server/tls/der.ts";
 import { isOcspAnswer, parseOcspAnswer } from "../../server/tls/ocsp.ts";

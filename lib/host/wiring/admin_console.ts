@@ -3,10 +3,11 @@
 
 import { hostname } from "node:os";
 import { FourLetterWords } from "../../server/admin/four_letter.ts";
-import { isAnyHost } from "../../base/address.ts";
+import { type Address, isAnyHost } from "../../base/address.ts";
+import type { Trace } from "../../base/trace.ts";
 import { consoleSite, send } from "../../tools/console/site.ts";
 import type { AdministeredServer, UsageRefusal } from "../../server/peer/operators/admin.ts";
-import type { Address, HttpExchange, Trace } from "../../ports.ts";
+import type { HttpExchange } from "../../ports.ts";
 import { askMember } from "../../tools/remote/words.ts";
 import { chartLibrary } from "./chart_library.ts";
 import { hostRemote } from "./connect.ts";

@@ -1,11 +1,11 @@
 // Decides where the audit lines of a server go: to its log, or to a separate file. That file has
 // the line format and size limit of Java's sample logging configuration.
 
+import type { Trace } from "../../base/trace.ts";
 import type { Config } from "../../server/config/config.ts";
 import { callsOffTheLoop } from "../disk/file_thread.ts";
 import { RollingFile } from "../disk/rolling_file.ts";
 import { wholePath } from "../system/whole_path.ts";
-import type { Trace } from "../../ports.ts";
 import type { AuditSink } from "../../server/requests/audit.ts";
 import { javaTime } from "./log_time.ts";
 

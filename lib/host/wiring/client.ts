@@ -52,7 +52,8 @@ export {
 } from "../../client/values.ts";
 export type { Watch, WatchEvent } from "../../client/watches.ts";
 export type { Output } from "../../codec/bytes/output.ts";
-export type { Address, Millis } from "../../ports.ts";
+export type { Address } from "../../base/address.ts";
+export type { Millis } from "../../base/time.ts";
 export type {
   CheckVersionRequest,
   Create2Response,

@@ -13,7 +13,7 @@
  * @module
  */
 
-import { parseAddress } from "../../base/address.ts";
+import { type Address, parseAddress } from "../../base/address.ts";
 import { Fault } from "../../base/errors.ts";
 import { ZOOKEEPER_VERSION } from "../../base/version.ts";
 import { BOOLEAN, check, checkOptions, FUNCTION, type Kind } from "../../client/arguments.ts";
@@ -23,7 +23,6 @@ import { choose, GROUPS } from "../../tools/conform/groups.ts";
 import { isRelease } from "../../tools/conform/release.ts";
 import type { ConformResults, JudgeOptions } from "../../tools/conform/results.ts";
 import { PATIENCE_SECONDS, releaseOf, runCases } from "../../tools/conform/run.ts";
-import type { Address } from "../../ports.ts";
 import { USUAL_PORTS } from "../../tools/remote/target.ts";
 import { runSuite } from "./conform_files.ts";
 import { hostRemote } from "./connect.ts";

@@ -1,18 +1,18 @@
 // Creates a client from a connect string, with the sockets and timers of this process.
 
-import { parseAddress } from "../../base/address.ts";
+import { type Address, parseAddress } from "../../base/address.ts";
 import { check, checkSecret, TEXT } from "../../client/arguments.ts";
 import type { ClientOptions, ZkClient } from "../../client/client.ts";
 import { OPTION_KINDS } from "../../client/connection.ts";
 import { splitRoot } from "../../client/root.ts";
 import { Fault } from "../../base/errors.ts";
+import type { Trace } from "../../base/trace.ts";
 import { HostClock } from "../clock.ts";
 import { CredentialFiles, LEFT_OUT } from "../tls/credentials.ts";
 import { HostNetwork } from "../net/network.ts";
 import { HostRandom } from "../random.ts";
 import { RevocationProofs } from "../tls/revocation_proofs.ts";
 import { TlsSecurity } from "../tls/tls.ts";
-import type { Address, Trace } from "../../ports.ts";
 import { clientOf, type Remote } from "../../tools/remote/remote.ts";
 import { storesOf } from "./client_stores.ts";
 import type { ClientTls } from "./client_tls.ts";

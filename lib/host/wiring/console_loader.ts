@@ -2,9 +2,10 @@
 // memory. Both runtimes remember a module that could not be read, and never try it again. So the
 // loading does not begin while file handles are short, and that visitor is asked to come back.
 
+import type { Trace } from "../../base/trace.ts";
 import { hasHandles } from "../disk/handles.ts";
 import type { PeerPorts } from "../../server/peer/peer.ts";
-import type { HttpExchange, Trace } from "../../ports.ts";
+import type { HttpExchange } from "../../ports.ts";
 
 /** A runtime may open all modules at once. */
 const HANDLES_NEEDED = 64;

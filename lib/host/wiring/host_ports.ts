@@ -1,6 +1,7 @@
 // Connects a server to this machine: implements all ports that a peer needs.
 
 import { isFault } from "../../base/errors.ts";
+import type { Trace } from "../../base/trace.ts";
 import type { Config } from "../../server/config/config.ts";
 import { orderAsJava } from "../net/address_order.ts";
 import { anyHostsOf, listenAsJava } from "../net/any_host.ts";
@@ -25,7 +26,7 @@ import { checkSystem } from "../system/runtime.ts";
 import type { SocketSecurity } from "../tls/security.ts";
 import type { TlsCounts } from "../../server/peer/operators/operator.ts";
 import type { PeerPorts } from "../../server/peer/peer.ts";
-import type { Disk, Network, Trace } from "../../ports.ts";
+import type { Disk, Network } from "../../ports.ts";
 import { versionDirs } from "../../server/store/data_dirs.ts";
 import { auditSink } from "./audit_log.ts";
 import { consoleOnDemand } from "./console_loader.ts";

@@ -8,10 +8,11 @@ import { networkInterfaces } from "node:os";
 import { clearTimeout, setTimeout } from "node:timers";
 import { isAnyHost, isLoopback, javaHost } from "../../base/address.ts";
 import { ExitCode } from "../../base/errors.ts";
+import type { Millis } from "../../base/time.ts";
+import type { Trace } from "../../base/trace.ts";
 import type { Complaint, Config, Member } from "../../server/config/config.ts";
 import { orderAsJava } from "../net/address_order.ts";
 import { SYSTEM_NAMES } from "../net/names.ts";
-import type { Millis, Trace } from "../../ports.ts";
 
 const ANSWER_MS: Millis = 3000;
 const AGAIN_MS: Millis = 10_000;

@@ -8,6 +8,7 @@ import type { TLSSocket } from "node:tls";
 import { isAnyHost } from "../../base/address.ts";
 import { ExitCode, Fault } from "../../base/errors.ts";
 import type { Sid } from "../../base/ids.ts";
+import type { Millis } from "../../base/time.ts";
 import type { Complaint, Config, Member } from "../../server/config/config.ts";
 import { HostClock } from "../clock.ts";
 import { HostNetwork } from "../net/network.ts";
@@ -22,7 +23,6 @@ import {
   type Knocked,
 } from "../../server/peer/self_test/knock.ts";
 import { electionAddresses, memberSaslOptions } from "../../server/peer/settings.ts";
-import type { Millis } from "../../ports.ts";
 import { pageOf, partsOf } from "../../tools/remote/page.ts";
 import { getPage } from "../../tools/remote/words.ts";
 import { type Certificate, parseCertificate, type Side } from "../../server/tls/certificate.ts";

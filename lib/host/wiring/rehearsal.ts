@@ -3,8 +3,11 @@
 
 import { isIP } from "node:net";
 import { setTimeout as pause } from "node:timers/promises";
+import type { Address } from "../../base/address.ts";
 import { Fault, isFault } from "../../base/errors.ts";
 import { memoryFor, MIB } from "../../base/memory.ts";
+import type { Millis } from "../../base/time.ts";
+import type { Trace } from "../../base/trace.ts";
 import type { Config } from "../../server/config/config.ts";
 import { HostClock } from "../clock.ts";
 import { releaseMemory } from "../system/engine.ts";
@@ -16,7 +19,7 @@ import { exitCodeOf, memoryUse } from "../system/process.ts";
 import { HostRandom } from "../random.ts";
 import { untouchedDisk } from "../disk/untouched_disk.ts";
 import { Peer } from "../../server/peer/peer.ts";
-import type { Address, Clock, Closable, Disk, Millis, Trace } from "../../ports.ts";
+import type { Clock, Closable, Disk } from "../../ports.ts";
 import { Usage } from "../../server/requests/usage.ts";
 import { type DataDirs, openDataDirs, versionDirs } from "../../server/store/data_dirs.ts";
 import { EPOCH_STORED_LATE } from "../../server/store/epochs.ts";

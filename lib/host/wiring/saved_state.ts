@@ -12,10 +12,11 @@ import { type Lookup, type Source, stateSteps } from "../../tools/backup/state.t
 import { Fault, isFault } from "../../base/errors.ts";
 import type { Epoch } from "../../base/ids.ts";
 import type { Steps } from "../../base/steps.ts";
+import type { Trace } from "../../base/trace.ts";
 import { dataFoldersIn } from "../../server/config/data_folders.ts";
 import { HostDisk } from "../disk/disk.ts";
 import { wholePath } from "../system/whole_path.ts";
-import type { Disk, Trace } from "../../ports.ts";
+import type { Disk } from "../../ports.ts";
 import { versionDirs } from "../../server/store/data_dirs.ts";
 import { SNAPSHOT, zxidOfName } from "../../server/store/names.ts";
 import { packingOf } from "../../server/store/snapshot/reader.ts";

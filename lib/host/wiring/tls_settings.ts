@@ -5,6 +5,7 @@
 // Must agree with Java's X509Util, ClientX509Util and QuorumX509Util.
 
 import { Fault } from "../../base/errors.ts";
+import type { Trace } from "../../base/trace.ts";
 import type { Config, TlsSettings } from "../../server/config/config.ts";
 import { CONNECTIONS_MAX } from "../net/http.ts";
 import { currentAddresses } from "../net/names.ts";
@@ -16,7 +17,7 @@ import {
 } from "../tls/credentials.ts";
 import { RevocationProofs } from "../tls/revocation_proofs.ts";
 import { type TlsPolicy, TlsSecurity } from "../tls/tls.ts";
-import type { CertificateEnd, Certificates, Trace } from "../../ports.ts";
+import type { CertificateEnd, Certificates } from "../../ports.ts";
 import type { Side } from "../../server/tls/certificate.ts";
 import type { RevocationCheck } from "../../server/tls/chain.ts";
 import { MemberNames } from "../../server/tls/member_names.ts";

@@ -1,8 +1,10 @@
 // One request and its whole answer on a link of their own, as for a four-letter word.
 
 import { concat } from "@std/bytes";
-import type { Address, Clock, Closable, Link, Millis, Network } from "../../ports.ts";
+import type { Clock, Closable, Link, Network } from "../../ports.ts";
+import type { Address } from "../../base/address.ts";
 import { Fault } from "../../base/errors.ts";
+import type { Millis } from "../../base/time.ts";
 import { type Silence, TOO_SLOW } from "./silence.ts";
 
 const ANSWER_MAX = 64 << 20;

@@ -4,7 +4,7 @@
 import * as z from "zod/mini";
 import type { CertificateLife } from "../../base/certificate_life.ts";
 import type { Sid } from "../../base/ids.ts";
-import type { Millis } from "../../ports.ts";
+import type { Millis } from "../../base/time.ts";
 import { readJson } from "../../base/text/json.ts";
 import { javaDate } from "./java_text.ts";
 

@@ -1,7 +1,7 @@
 // How to ask a zkpeer for its outlook. It is apart from outlook.ts, which the browser's code imports.
 
+import type { Millis } from "../../base/time.ts";
 import { Output } from "../../codec/bytes/output.ts";
-import type { Millis } from "../../ports.ts";
 import { OUTLOOK_MARK } from "../../codec/wire/client.ts";
 
 /** The request for `srvr` with the outlook. Tests are repeated if older than `ageMs`; null: none. */

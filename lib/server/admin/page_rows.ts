@@ -3,10 +3,9 @@
 // 3.4).
 
 import type { ConnectionLine } from "../../base/connection_line.ts";
-import { addressText } from "../../base/address.ts";
+import { type Address, addressText } from "../../base/address.ts";
 import { epochOf, hex, type SessionId } from "../../base/ids.ts";
 import type { PathsBySession } from "./four_letter.ts";
-import type { Address } from "../../ports.ts";
 import { fields, type Json } from "./json.ts";
 import type { MemberView, ObserverView, PagesView, ServingPages } from "./page_views.ts";
 

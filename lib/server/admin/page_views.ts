@@ -1,9 +1,9 @@
 // The data that the AdminServer's pages show, in addition to that of the four-letter words.
 // Interfaces only, so that pages depend on nothing else.
 
+import type { Address } from "../../base/address.ts";
 import type { DiskObstacle } from "../../base/errors.ts";
 import type { SessionId, Sid, Zxid } from "../../base/ids.ts";
-import type { Address } from "../../ports.ts";
 import type { UsagePage } from "../usage/report.ts";
 import type { AdminView, ServingView } from "./four_letter.ts";
 import type { Flaw } from "./outlook.ts";

@@ -2,7 +2,7 @@
 // without it. A member that stands aside still votes (zab/election/election.ts). Java always stands.
 
 import type { Sid } from "../../base/ids.ts";
-import type { Millis } from "../../ports.ts";
+import type { Millis } from "../../base/time.ts";
 import { ASIDE_MS, type DiskRoom } from "./disk_room.ts";
 import type { Memberships } from "./memberships.ts";
 import type { QuorumPort } from "./quorum_port.ts";

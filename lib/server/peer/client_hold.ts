@@ -3,7 +3,9 @@
 // for how long clients may wait that arrive meanwhile; links/lobby.ts has those.
 
 import type { Epoch } from "../../base/ids.ts";
-import type { Clock, Millis, Trace } from "../../ports.ts";
+import type { Millis } from "../../base/time.ts";
+import type { Trace } from "../../base/trace.ts";
+import type { Clock } from "../../ports.ts";
 import {
   CLOSE_REASONS,
   type CloseReason,

@@ -5,7 +5,8 @@
 //
 // Java has nothing like this: a Java server continues until a write fails, and then ends.
 
-import type { Millis, Trace } from "../../ports.ts";
+import type { Millis } from "../../base/time.ts";
+import type { Trace } from "../../base/trace.ts";
 import type { Store } from "../store/store.ts";
 
 /** What decides whether this leader hands over, and whether it accepts data. */

@@ -5,8 +5,10 @@
 
 import { type EmptyStart, emptyStartText } from "../admin/empty_member.ts";
 import { type Epoch, maxOf, type Sid, type Zxid } from "../../base/ids.ts";
+import type { Millis } from "../../base/time.ts";
+import type { Trace } from "../../base/trace.ts";
 import type { Config } from "../config/config.ts";
-import type { Clock, Millis, Trace } from "../../ports.ts";
+import type { Clock } from "../../ports.ts";
 import { Question } from "../store/asking.ts";
 import type { Emptiness } from "../store/emptiness.ts";
 import type { Epochs } from "../store/store.ts";

@@ -19,7 +19,7 @@ import {
   type Zxid,
   zxidOf,
 } from "../../base/ids.ts";
-import type { Trace } from "../../ports.ts";
+import type { Trace } from "../../base/trace.ts";
 import type { DataDirs } from "../store/data_dirs.ts";
 import type { LostHistories } from "../store/lost_histories.ts";
 import type { Loss } from "../store/store.ts";

@@ -4,7 +4,8 @@
 
 import { Deque } from "../../base/deque.ts";
 import { type Fault, isFault } from "../../base/errors.ts";
-import type { Clock, Instant, Millis } from "../../ports.ts";
+import type { Instant, Millis } from "../../base/time.ts";
+import type { Clock } from "../../ports.ts";
 
 export interface Machine<Event, Effect> {
   step(event: Event, now: Instant): readonly Effect[];

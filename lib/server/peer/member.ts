@@ -8,11 +8,14 @@
 import type { EmptyStart } from "../admin/empty_member.ts";
 import { outlookLine } from "../admin/outlook.ts";
 import type { ProcessMark } from "../admin/process_mark.ts";
+import type { Address } from "../../base/address.ts";
 import { assert } from "../../base/assert.ts";
 import { ExitCode, type Fault, isFault, plainReason } from "../../base/errors.ts";
 import { type Epoch, hex, type Sid, type Zxid } from "../../base/ids.ts";
+import type { Random } from "../../base/random.ts";
 import { FewLines } from "../../base/rarely.ts";
-import type { Address, Clock, Disk, Instant, Millis, Network, Random } from "../../ports.ts";
+import type { Instant, Millis } from "../../base/time.ts";
+import type { Clock, Disk, Network } from "../../ports.ts";
 import type { ReconfigAsked, ReconfigPlan } from "../requests/request.ts";
 import type { Epochs } from "../store/store.ts";
 import type { Tree } from "../tree/tree.ts";

@@ -7,10 +7,11 @@
 // a membership until the disk has taken or refused the files.
 
 import { isFault, orFault } from "../../base/errors.ts";
+import type { Trace } from "../../base/trace.ts";
 import { type Config, dynamicFileText, type Member, type Membership } from "../config/config.ts";
 import { plainText } from "../config/encoding.ts";
 import { backupFileOf, dynamicFileOf, nextFileOf, staticFileText } from "../config/rewrite.ts";
-import type { Disk, Trace } from "../../ports.ts";
+import type { Disk } from "../../ports.ts";
 import { type Ask, askNow } from "../store/asking.ts";
 import type { Store } from "../store/store.ts";
 

@@ -7,7 +7,9 @@
 import { isAnyHost } from "../../base/address.ts";
 import { isFault } from "../../base/errors.ts";
 import { hex, type Sid, type Zxid } from "../../base/ids.ts";
-import type { Disk, Millis, Trace } from "../../ports.ts";
+import type { Millis } from "../../base/time.ts";
+import type { Trace } from "../../base/trace.ts";
+import type { Disk } from "../../ports.ts";
 import { type Config, configText, type Membership, parseMembership } from "../config/config.ts";
 import { TOLERANT } from "../config/dynamic_config.ts";
 import { changedMembership } from "./changed_membership.ts";

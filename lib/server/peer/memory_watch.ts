@@ -3,7 +3,8 @@
 
 import { MIB } from "../../base/memory.ts";
 import { Rarely } from "../../base/rarely.ts";
-import type { Millis, Trace } from "../../ports.ts";
+import type { Millis } from "../../base/time.ts";
+import type { Trace } from "../../base/trace.ts";
 import type { Limits } from "../requests/limits.ts";
 import { Usage } from "../requests/usage.ts";
 import type { Tree } from "../tree/tree.ts";

@@ -2,8 +2,9 @@
 // starts on such data without a word.
 
 import { Fault } from "../../base/errors.ts";
+import type { Trace } from "../../base/trace.ts";
 import type { Config } from "../config/config.ts";
-import type { Disk, Trace } from "../../ports.ts";
+import type { Disk } from "../../ports.ts";
 import { hasMembersFiles } from "../store/lone_start.ts";
 import type { Tree } from "../tree/tree.ts";
 

@@ -6,9 +6,10 @@
 // Must agree with QuorumPeer.findLearnerMaster and ObserverBean.setLearnerMaster, except that Java's
 // observers never go to the leader.
 
+import type { Address } from "../../base/address.ts";
 import type { Sid } from "../../base/ids.ts";
+import type { Random } from "../../base/random.ts";
 import type { Config, Membership } from "../config/config.ts";
-import type { Address, Random } from "../../ports.ts";
 import { observerMasterAddresses, quorumAddresses, votersOf } from "./settings.ts";
 
 /**

@@ -4,7 +4,8 @@
 // Must agree with Java's QuorumOracleMaj, which reads the file at each question.
 
 import { isFault } from "../../base/errors.ts";
-import type { Disk, Trace } from "../../ports.ts";
+import type { Trace } from "../../base/trace.ts";
+import type { Disk } from "../../ports.ts";
 import type { MayStandAlone } from "../zab/quorums.ts";
 
 const YES = 0x31;

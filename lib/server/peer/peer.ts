@@ -14,7 +14,10 @@ import { earlier } from "../../base/earlier.ts";
 import { ExitCode, Fault } from "../../base/errors.ts";
 import type { Zxid } from "../../base/ids.ts";
 import { assert } from "../../base/assert.ts";
+import type { Random } from "../../base/random.ts";
 import { atOnce, type Steps } from "../../base/steps.ts";
+import type { Millis } from "../../base/time.ts";
+import type { Trace } from "../../base/trace.ts";
 import type {
   BoundAddress,
   Clock,
@@ -23,11 +26,8 @@ import type {
   FolderLock,
   Http,
   Kerberos,
-  Millis,
   Network,
   Processor,
-  Random,
-  Trace,
 } from "../../ports.ts";
 import type { Audit, AuditSink } from "../requests/audit.ts";
 import { type Limits, limitsFor } from "../requests/limits.ts";

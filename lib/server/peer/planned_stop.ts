@@ -6,7 +6,9 @@
 // While it answers, the server reads no requests, but does all else: a follower acknowledges, and a
 // member that loses its leader joins the next one. While it sends, the server has halted.
 
-import type { Clock, Millis, Trace } from "../../ports.ts";
+import type { Millis } from "../../base/time.ts";
+import type { Trace } from "../../base/trace.ts";
+import type { Clock } from "../../ports.ts";
 import type { Parting } from "../requests/parting.ts";
 import type { LeaderRole } from "./roles/leader.ts";
 import type { ObserverPort } from "./roles/observer_port.ts";

@@ -4,9 +4,11 @@
 //
 // Java finds out only when it leads.
 
-import { listenerText } from "../../base/address.ts";
+import { type Address, listenerText } from "../../base/address.ts";
 import type { Fault } from "../../base/errors.ts";
-import type { Address, Clock, Closable, Millis, Network, Trace } from "../../ports.ts";
+import type { Millis } from "../../base/time.ts";
+import type { Trace } from "../../base/trace.ts";
+import type { Clock, Closable, Network } from "../../ports.ts";
 import { listenAtAny } from "./links/listen_any.ts";
 
 const TRY_AGAIN: Millis = 5000;

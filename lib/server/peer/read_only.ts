@@ -3,7 +3,8 @@
 //
 // Must agree with Java's ReadOnlyZooKeeperServer and with the LOOKING state of QuorumPeer.run.
 
-import type { Clock, Millis } from "../../ports.ts";
+import type { Millis } from "../../base/time.ts";
+import type { Clock } from "../../ports.ts";
 import type { Backend } from "../requests/request.ts";
 import type { RoleContext } from "./roles/role.ts";
 

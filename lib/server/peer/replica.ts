@@ -8,7 +8,8 @@
 import { isFault } from "../../base/errors.ts";
 import { counterOf, epochOf, type Sid, type Zxid } from "../../base/ids.ts";
 import { MIB } from "../../base/memory.ts";
-import type { Done, Instant } from "../../ports.ts";
+import type { Instant } from "../../base/time.ts";
+import type { Done } from "../../ports.ts";
 import { type DiskLog, warnOfUnreadLog } from "../store/log/disk_log.ts";
 import { LogTail } from "../store/log/tail.ts";
 import type { Store, StoreRecovered } from "../store/store.ts";

@@ -2,7 +2,8 @@
 // refuses with the reason if they could not. roles/hand_over.ts then prepares the change.
 
 import type { Sid } from "../../base/ids.ts";
-import type { Clock, Millis } from "../../ports.ts";
+import type { Millis } from "../../base/time.ts";
+import type { Clock } from "../../ports.ts";
 import type { LeaderRole } from "./roles/leader.ts";
 
 /** The members repeat their self-tests for the answer. That takes at most this long. */

@@ -5,8 +5,8 @@
 import { digestIdOf, userNameOf } from "../auth/mod.ts";
 import { isFault } from "../../base/errors.ts";
 import type { SessionId } from "../../base/ids.ts";
+import type { Millis } from "../../base/time.ts";
 import { Input } from "../../codec/bytes/input.ts";
-import type { Millis } from "../../ports.ts";
 import type { Applied, Tree } from "../tree/tree.ts";
 import { ErrorCode, OpCode, opName } from "../../codec/txn/opcodes.ts";
 import { Account, CENSUS_EVERY, type Use, type UsePart } from "../usage/account.ts";

@@ -13,7 +13,7 @@
 //
 // Java has no such limit: there clients fill the server's memory.
 
-import type { Millis } from "../../ports.ts";
+import type { Millis } from "../../base/time.ts";
 import type { Connection } from "./connection.ts";
 import { type Arrival, Incoming } from "./incoming.ts";
 import { Progress } from "./progress.ts";

@@ -5,7 +5,8 @@
 
 import type { SessionId } from "../../base/ids.ts";
 import { MIB } from "../../base/memory.ts";
-import type { Millis, Trace } from "../../ports.ts";
+import type { Millis } from "../../base/time.ts";
+import type { Trace } from "../../base/trace.ts";
 import type { Tree } from "../tree/tree.ts";
 import type { Connection } from "./connection.ts";
 import { CLIENT_SHARE, type Limits } from "./limits.ts";

@@ -2,7 +2,8 @@
 // list, so it also names a counter that came with a snapshot and gets no further create.
 
 import { earlier } from "../../base/earlier.ts";
-import type { Millis, Trace } from "../../ports.ts";
+import type { Millis } from "../../base/time.ts";
+import type { Trace } from "../../base/trace.ts";
 import type { CounterLevel } from "../tree/high_counters.ts";
 import type { Tree } from "../tree/tree.ts";
 import { counterAdvice, counterRows } from "../usage/state/counters.ts";

@@ -5,7 +5,7 @@
 
 import { Deque } from "../../base/deque.ts";
 import { earlier } from "../../base/earlier.ts";
-import type { Millis } from "../../ports.ts";
+import type { Millis } from "../../base/time.ts";
 import type { Connection } from "./connection.ts";
 import type { LocalSessions } from "./local_sessions.ts";
 import { expiryRequest, LOCAL } from "./request.ts";

@@ -19,7 +19,8 @@
 // Must agree with Java's ZooKeeperServer.shouldThrottle in the last rule. Java has no others.
 
 import { Rarely } from "../../base/rarely.ts";
-import type { Millis, Trace } from "../../ports.ts";
+import type { Millis } from "../../base/time.ts";
+import type { Trace } from "../../base/trace.ts";
 import { type ClientMemory, LARGE_BYTES } from "./client_memory.ts";
 import type { Connection, Flow } from "./connection.ts";
 import { Cost, costOfBytes, type Micros } from "./costs.ts";

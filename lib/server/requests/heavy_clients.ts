@@ -5,7 +5,7 @@
 // whose first client has waited long.
 
 import { Deque } from "../../base/deque.ts";
-import type { Instant, Millis } from "../../ports.ts";
+import type { Instant, Millis } from "../../base/time.ts";
 import type { Micros } from "./costs.ts";
 
 const LONG_WAIT: Millis = 100;

@@ -6,7 +6,7 @@
 //     ^                                        |
 //     +---- it is silent or slow, and what it has sent can be kept
 
-import type { Millis } from "../../ports.ts";
+import type { Millis } from "../../base/time.ts";
 import type { Connection } from "./connection.ts";
 import { type Progress, PROGRESS_BYTES, STALL } from "./progress.ts";
 

@@ -9,7 +9,7 @@
 // in the outbox until it is certain that those txns are committed.
 
 import type { Epoch } from "../../base/ids.ts";
-import type { Millis } from "../../ports.ts";
+import type { Millis } from "../../base/time.ts";
 import type { Applied } from "../tree/tree.ts";
 import { OpCode } from "../../codec/txn/opcodes.ts";
 import type { Connection, Waiting } from "./connection.ts";

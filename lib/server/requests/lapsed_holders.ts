@@ -6,7 +6,8 @@
 //   a receipt comes late   the leader may be ending the session, and only a reconnect can tell
 
 import { Rarely } from "../../base/rarely.ts";
-import type { Millis, Trace } from "../../ports.ts";
+import type { Millis } from "../../base/time.ts";
+import type { Trace } from "../../base/trace.ts";
 import type { Connection } from "./connection.ts";
 import { expiryOf, type Leases, LOOK_SHARE, WARNING_SHARE } from "./leases.ts";
 import type { SessionTracker } from "./sessions.ts";

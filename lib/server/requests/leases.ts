@@ -15,7 +15,7 @@
 import { assert, present } from "../../base/assert.ts";
 import { Deque } from "../../base/deque.ts";
 import type { SessionId } from "../../base/ids.ts";
-import type { Millis } from "../../ports.ts";
+import type { Millis } from "../../base/time.ts";
 import type { Connection, Lease } from "./connection.ts";
 import type { Backend } from "./request.ts";
 import type { SessionTracker } from "./sessions.ts";

@@ -3,8 +3,9 @@
 // delete the children. Creates are watched too, because a queue may grow while nobody lists it.
 
 import { Rarely } from "../../base/rarely.ts";
+import type { Millis } from "../../base/time.ts";
+import type { Trace } from "../../base/trace.ts";
 import { Output } from "../../codec/bytes/output.ts";
-import type { Millis, Trace } from "../../ports.ts";
 import { parentOf } from "../tree/paths.ts";
 import type { Tree, Znode } from "../tree/tree.ts";
 import type { TxnBody } from "../../codec/txn/txn.ts";

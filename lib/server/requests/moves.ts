@@ -12,7 +12,8 @@
 import { isLoopback } from "../../base/address.ts";
 import { hex, type SessionId } from "../../base/ids.ts";
 import { Rarely } from "../../base/rarely.ts";
-import type { Millis, Trace } from "../../ports.ts";
+import type { Millis } from "../../base/time.ts";
+import type { Trace } from "../../base/trace.ts";
 import type { Applied } from "../tree/tree.ts";
 import { OpCode } from "../../codec/txn/opcodes.ts";
 import { isMove, type Txn } from "../../codec/txn/txn.ts";

@@ -11,9 +11,9 @@
 import type { AuthOptions } from "../auth/mod.ts";
 import { assert } from "../../base/assert.ts";
 import { Deque } from "../../base/deque.ts";
+import type { Millis } from "../../base/time.ts";
 import { Blocks } from "../../codec/bytes/blocks.ts";
 import { Output } from "../../codec/bytes/output.ts";
-import type { Millis } from "../../ports.ts";
 import type { Tree } from "../tree/tree.ts";
 import { OpCode } from "../../codec/txn/opcodes.ts";
 import type { Connection, ConnectionOutput, Splice } from "./connection.ts";

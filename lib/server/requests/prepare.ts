@@ -7,9 +7,10 @@
 
 import { isFault } from "../../base/errors.ts";
 import { hex, type Zxid } from "../../base/ids.ts";
+import type { Instant } from "../../base/time.ts";
+import type { Trace } from "../../base/trace.ts";
 import { Input } from "../../codec/bytes/input.ts";
 import type { AuthOptions } from "../auth/mod.ts";
-import type { Instant, Trace } from "../../ports.ts";
 import {
   readCreateRequest,
   readCreateTTLRequest,

@@ -1,7 +1,7 @@
 // Decides after how long a client counts as stalled, whether it takes large replies or sends large
 // requests. That depends on whether the other clients get on.
 
-import type { Millis } from "../../ports.ts";
+import type { Millis } from "../../base/time.ts";
 
 /** A client is stalled if it has moved fewer than these bytes in this time. */
 export const PROGRESS_BYTES = 64 * 1024;

@@ -3,7 +3,8 @@
 //
 // Must agree with ZooKeeperServer.checkQuota.
 
-import type { Millis, Trace } from "../../ports.ts";
+import type { Millis } from "../../base/time.ts";
+import type { Trace } from "../../base/trace.ts";
 import type { Tree } from "../tree/tree.ts";
 
 /** Each limit is logged at most once in this time: a client may try 1000 times a second. */

@@ -4,8 +4,8 @@
 //
 // Must agree with ContainerManager.
 
+import type { Millis } from "../../base/time.ts";
 import { Output } from "../../codec/bytes/output.ts";
-import type { Millis } from "../../ports.ts";
 import type { Tree, Znode } from "../tree/tree.ts";
 import { OpCode } from "../../codec/txn/opcodes.ts";
 import { Buffer } from "node:buffer";

@@ -2,7 +2,8 @@
 // code, and may try a thousand times a second.
 
 import { Rarely } from "../../base/rarely.ts";
-import type { Millis, Trace } from "../../ports.ts";
+import type { Millis } from "../../base/time.ts";
+import type { Trace } from "../../base/trace.ts";
 import { ErrorCode } from "../../codec/txn/opcodes.ts";
 import type { Limits } from "./limits.ts";
 

@@ -4,7 +4,7 @@
 // Must agree with Java's Request, ServerCnxn and the RequestProcessor chains (client.md 8.1).
 
 import type { SessionId } from "../../base/ids.ts";
-import type { Instant } from "../../ports.ts";
+import type { Instant } from "../../base/time.ts";
 import type { Id } from "../../codec/records/data.ts";
 import { MOVE_XID, OpCode } from "../../codec/txn/opcodes.ts";
 

@@ -4,7 +4,8 @@
 
 import { hex, numberOf, type SessionId } from "../../base/ids.ts";
 import { FewLines } from "../../base/rarely.ts";
-import type { Millis, Trace } from "../../ports.ts";
+import type { Millis } from "../../base/time.ts";
+import type { Trace } from "../../base/trace.ts";
 import { parentOf } from "../tree/paths.ts";
 import type { Tree } from "../tree/tree.ts";
 import { shortPath } from "../usage/names.ts";

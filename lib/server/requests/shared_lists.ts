@@ -6,8 +6,8 @@
 //
 // Java keeps whole replies in its ResponseCache, and compares their stats.
 
+import type { Millis } from "../../base/time.ts";
 import { Output } from "../../codec/bytes/output.ts";
-import type { Millis } from "../../ports.ts";
 import type { Tree, Znode } from "../tree/tree.ts";
 
 /** Beside the newest list, the others have this share of the memory for clients at most. */

@@ -7,7 +7,8 @@
 
 import { hex } from "../../base/ids.ts";
 import { FewLines } from "../../base/rarely.ts";
-import type { Millis, Trace } from "../../ports.ts";
+import type { Millis } from "../../base/time.ts";
+import type { Trace } from "../../base/trace.ts";
 import { isWrite, OpCode, opName } from "../../codec/txn/opcodes.ts";
 import type { Use } from "../usage/account.ts";
 import type { Connection } from "./connection.ts";

@@ -8,7 +8,7 @@
 import { assert } from "../../base/assert.ts";
 import { Deque } from "../../base/deque.ts";
 import type { Zxid } from "../../base/ids.ts";
-import type { Instant } from "../../ports.ts";
+import type { Instant } from "../../base/time.ts";
 import type { Txn } from "../../codec/txn/txn.ts";
 import type { Prepare } from "./prepare.ts";
 import type { Backend, Request } from "./request.ts";

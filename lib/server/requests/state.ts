@@ -6,8 +6,10 @@
 import type { AcceptingSide } from "../auth/mechanism.ts";
 import type { AuthOptions } from "../auth/mod.ts";
 import { hex, type SessionId } from "../../base/ids.ts";
+import type { Random } from "../../base/random.ts";
+import type { Instant, Millis } from "../../base/time.ts";
+import type { Trace } from "../../base/trace.ts";
 import { Input } from "../../codec/bytes/input.ts";
-import type { Instant, Millis, Random, Trace } from "../../ports.ts";
 import type { Tree } from "../tree/tree.ts";
 import { Accounting } from "./accounting.ts";
 import { ExpiryBuckets } from "./buckets.ts";

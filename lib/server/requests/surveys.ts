@@ -2,7 +2,7 @@
 // adds the hosts that this server knows to their report.
 
 import { parseId } from "../../base/ids.ts";
-import type { Instant, Millis } from "../../ports.ts";
+import type { Instant, Millis } from "../../base/time.ts";
 import type { Applied, Tree } from "../tree/tree.ts";
 import type { Txn } from "../../codec/txn/txn.ts";
 import { type StateReport, withClients } from "../usage/state/report.ts";

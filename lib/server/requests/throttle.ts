@@ -5,7 +5,7 @@
 // Must agree with NIOServerCnxnFactory's limits, BlueThrottle, RequestThrottler and
 // ZooKeeperServer.shouldThrottle.
 
-import type { Random } from "../../ports.ts";
+import type { Random } from "../../base/random.ts";
 
 export interface ThrottleOptions {
   /** Connections of one address; 0: no limit. */

@@ -15,7 +15,7 @@
 
 import { Deque } from "../../base/deque.ts";
 import type { ClientTurns, Lane } from "../../base/client_turns.ts";
-import type { Instant } from "../../ports.ts";
+import type { Instant } from "../../base/time.ts";
 import { Cost, type Micros } from "./costs.ts";
 import { HeavyClients } from "./heavy_clients.ts";
 

@@ -3,7 +3,7 @@
 // already, so it counts here only once the tree has dropped it.
 
 import { Deque } from "../../base/deque.ts";
-import type { Millis } from "../../ports.ts";
+import type { Millis } from "../../base/time.ts";
 import type { Connection } from "./connection.ts";
 import { type Progress, PROGRESS_BYTES } from "./progress.ts";
 

@@ -6,7 +6,8 @@
 import { Deque } from "../../base/deque.ts";
 import { hex, type SessionId, type Zxid } from "../../base/ids.ts";
 import { MIB } from "../../base/memory.ts";
-import type { Millis, Trace } from "../../ports.ts";
+import type { Millis } from "../../base/time.ts";
+import type { Trace } from "../../base/trace.ts";
 import type { ACL } from "../../codec/records/data.ts";
 import type { HeapTable } from "../tree/text_map.ts";
 import type { Tree } from "../tree/tree.ts";

@@ -4,7 +4,7 @@
 
 import { Fault, isFault } from "../../base/errors.ts";
 import { hex, type Zxid } from "../../base/ids.ts";
-import type { Trace } from "../../ports.ts";
+import type { Trace } from "../../base/trace.ts";
 import type { DataDirs } from "./data_dirs.ts";
 import { LogReader } from "./log/reader.ts";
 import { copiesOf, type DataFile, filesOf, join, LOG, SNAPSHOT } from "./names.ts";

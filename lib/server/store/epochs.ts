@@ -5,7 +5,8 @@
 
 import { Fault, isFault } from "../../base/errors.ts";
 import { type Epoch, epochOf, hex, type Zxid } from "../../base/ids.ts";
-import type { Disk, Done, Trace } from "../../ports.ts";
+import type { Trace } from "../../base/trace.ts";
+import type { Disk, Done } from "../../ports.ts";
 import { join, TEMPORARY } from "./names.ts";
 import type { ReadingDisk } from "./reading_disk.ts";
 

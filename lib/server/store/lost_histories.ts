@@ -4,7 +4,8 @@
 
 import { isFault } from "../../base/errors.ts";
 import { hex, type Zxid } from "../../base/ids.ts";
-import type { Disk, Trace } from "../../ports.ts";
+import type { Trace } from "../../base/trace.ts";
+import type { Disk } from "../../ports.ts";
 import { type Ask, askLater, askNow } from "./asking.ts";
 import type { DataDirs } from "./data_dirs.ts";
 import { join } from "./names.ts";

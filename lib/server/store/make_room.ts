@@ -5,7 +5,8 @@
 import { isFault } from "../../base/errors.ts";
 import { hex } from "../../base/ids.ts";
 import { MIB } from "../../base/memory.ts";
-import type { Disk, Trace } from "../../ports.ts";
+import type { Trace } from "../../base/trace.ts";
+import type { Disk } from "../../ports.ts";
 import type { DataDirs } from "./data_dirs.ts";
 import {
   type AutopurgeOptions,

@@ -7,7 +7,8 @@
 import { assert } from "../../base/assert.ts";
 import { isFault, orFault } from "../../base/errors.ts";
 import { type Epoch, epochOf, hex, maxOf, type Zxid } from "../../base/ids.ts";
-import type { Disk, Trace } from "../../ports.ts";
+import type { Trace } from "../../base/trace.ts";
+import type { Disk } from "../../ports.ts";
 import type { DataDirs } from "./data_dirs.ts";
 import { readEpoch } from "./epochs.ts";
 import { filesOf, join, LOG, TEMPORARY } from "./names.ts";

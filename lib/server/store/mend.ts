@@ -4,7 +4,8 @@
 
 import { unreachable } from "../../base/assert.ts";
 import { hex } from "../../base/ids.ts";
-import type { Disk, Trace } from "../../ports.ts";
+import type { Trace } from "../../base/trace.ts";
+import type { Disk } from "../../ports.ts";
 import { type DataFile, finalOf } from "./names.ts";
 import { setAside } from "./set_aside.ts";
 

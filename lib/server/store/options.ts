@@ -1,7 +1,9 @@
 // The options of the store. They have the names of Config (lib/server/config/config.ts), so that a Config
 // can be passed as it is. Meaning and defaults: storage.md 12.
 
-import type { Clock, Disk, Random, Trace } from "../../ports.ts";
+import type { Random } from "../../base/random.ts";
+import type { Trace } from "../../base/trace.ts";
+import type { Clock, Disk } from "../../ports.ts";
 
 export interface StoreOptions {
   /** A member of an ensemble never waits for its disk while it serves. */

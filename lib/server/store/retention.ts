@@ -4,7 +4,10 @@
 
 import { type Fault, isFault } from "../../base/errors.ts";
 import { hex, minOf, type Zxid } from "../../base/ids.ts";
-import type { Disk, Millis, Random, Trace } from "../../ports.ts";
+import type { Random } from "../../base/random.ts";
+import type { Millis } from "../../base/time.ts";
+import type { Trace } from "../../base/trace.ts";
+import type { Disk } from "../../ports.ts";
 import { type Ask, askNow, sizeOfAll } from "./asking.ts";
 import type { DataDirs } from "./data_dirs.ts";
 import { copiesOf, type DataFile, filesFrom, filesOf, LOG, SNAPSHOT } from "./names.ts";

@@ -6,7 +6,8 @@
 
 import { Fault, isFault } from "../../base/errors.ts";
 import { counterOf, hex, type Zxid } from "../../base/ids.ts";
-import type { Disk, Trace } from "../../ports.ts";
+import type { Trace } from "../../base/trace.ts";
+import type { Disk } from "../../ports.ts";
 import type { ReadingDisk } from "./reading_disk.ts";
 import type { DataDirs } from "./data_dirs.ts";
 import { LogHistory } from "./log/history.ts";

@@ -5,7 +5,8 @@
 // A server that does not wait for its disk (asking.ts) works with the latest answers.
 
 import { type DiskObstacle, Fault, isFault } from "../../base/errors.ts";
-import type { Disk, Millis } from "../../ports.ts";
+import type { Millis } from "../../base/time.ts";
+import type { Disk } from "../../ports.ts";
 import type { Tree } from "../tree/tree.ts";
 import { type Ask, askNow, Question } from "./asking.ts";
 import type { DataDirs } from "./data_dirs.ts";

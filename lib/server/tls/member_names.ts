@@ -8,9 +8,8 @@
 
 import { equals } from "@std/bytes";
 import { parseAddress } from "../auth/ip.ts";
-import { isAnyHost } from "../../base/address.ts";
+import { type Address, isAnyHost } from "../../base/address.ts";
 import type { Sid } from "../../base/ids.ts";
-import type { Address } from "../../ports.ts";
 import type { Certificate, Side } from "./certificate.ts";
 import { hostsOf, namesHostExactly } from "./host_names.ts";
 

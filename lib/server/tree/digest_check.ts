@@ -9,7 +9,7 @@
 
 import type { Zxid } from "../../base/ids.ts";
 import { epochOf, hex } from "../../base/ids.ts";
-import type { Trace } from "../../ports.ts";
+import type { Trace } from "../../base/trace.ts";
 import { DIGEST_VERSION, type Txn } from "../../codec/txn/txn.ts";
 import type { DigestSum } from "./digest.ts";
 import { DigestHistory } from "./history.ts";

@@ -4,7 +4,7 @@
 
 import { crc32, CRC32_START } from "../../base/crc32.ts";
 import { type Epoch, epochOf } from "../../base/ids.ts";
-import type { Trace } from "../../ports.ts";
+import type { Trace } from "../../base/trace.ts";
 import type { Txn, TxnBody } from "../../codec/txn/txn.ts";
 import { finishDigest, isCounted, nodeDigest } from "./digest.ts";
 import type { TreeView } from "./view.ts";

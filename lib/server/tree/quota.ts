@@ -6,7 +6,7 @@
 // Must agree with Java's PathTrie and with the quota parts of DataTree, except where those halt the
 // server (client.md 11): here invalid text counts as no usage, and nothing throws.
 
-import type { Trace } from "../../ports.ts";
+import type { Trace } from "../../base/trace.ts";
 import type { NodeStore } from "./node_store.ts";
 import { Counts } from "./counts.ts";
 import type { Znode } from "./nodes.ts";

@@ -7,8 +7,8 @@
 
 import type { SessionId, Zxid } from "../../base/ids.ts";
 import { hex } from "../../base/ids.ts";
+import type { Trace } from "../../base/trace.ts";
 import { Blocks } from "../../codec/bytes/blocks.ts";
-import type { Trace } from "../../ports.ts";
 import type { ACL, StatPersisted } from "../../codec/records/data.ts";
 import type { TxnHeader } from "../../codec/records/txn.ts";
 import { ErrorCode, OpCode } from "../../codec/txn/opcodes.ts";

@@ -6,7 +6,7 @@
 //   account.census(heldByClient, now);
 //   usageLines(account.report(now), 5);      // tables.ts; the report itself is the JSON form
 
-import type { Millis } from "../../ports.ts";
+import type { Millis } from "../../base/time.ts";
 import { errorName, OpCode, opName } from "../../codec/txn/opcodes.ts";
 import { addCounts, costOf, type Counts, isChange, noCounts } from "./counts.ts";
 import { Ledger } from "./ledger.ts";

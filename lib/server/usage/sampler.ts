@@ -3,7 +3,7 @@
 // with a chance that grows with its cost, and then stands for those that were not. A costly request is
 // always chosen.
 
-import type { Millis } from "../../ports.ts";
+import type { Millis } from "../../base/time.ts";
 
 /** Each stride lasts for this share of the number that is counted exactly, and then grows. */
 const STRIDE_SHARE = 1 / 4;

@@ -2,7 +2,7 @@
 // Packets wait in the sockets during a stall. So one that is read afterwards does not prove that its
 // sender is still there, but only that it was there when the stall began.
 
-import type { Millis } from "../../ports.ts";
+import type { Millis } from "../../base/time.ts";
 
 /** After this many beats in time, the process has read all that waited in its sockets. */
 const CALM_BEATS = 2;

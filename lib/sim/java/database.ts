@@ -10,7 +10,7 @@ import { Deque } from "../../base/deque.ts";
 import { Fault, isFault } from "../../base/errors.ts";
 import { epochOf, hex, type Zxid } from "../../base/ids.ts";
 import { Output } from "../../codec/bytes/output.ts";
-import type { Disk, Trace } from "../../ports.ts";
+import type { Disk } from "../../ports.ts";
 import {
   filesOf,
   join,
@@ -23,6 +23,7 @@ import {
 import { looksWhole, readSnapshot } from "../../server/store/snapshot/reader.ts";
 import { writeSnapshotHead, writeSnapshotTail } from "../../server/store/snapshot/writer.ts";
 import { adler32, ADLER32_START } from "../../base/adler32.ts";
+import type { Trace } from "../../base/trace.ts";
 import { TreeLoader } from "../../server/tree/loader.ts";
 import { Tree, type TreeOptions } from "../../server/tree/tree.ts";
 import type { Txn } from "../../codec/txn/txn.ts";

@@ -2,9 +2,10 @@
 // role.
 
 import type { Epoch, Sid, Zxid } from "../../base/ids.ts";
+import type { Trace } from "../../base/trace.ts";
 import type { Config } from "../../server/config/config.ts";
 import type { Memberships } from "../../server/peer/memberships.ts";
-import type { Clock, Network, Trace } from "../../ports.ts";
+import type { Clock, Network } from "../../ports.ts";
 import type { Backend, ReconfigPlanner } from "../../server/requests/request.ts";
 import type { Prepare } from "../../server/requests/prepare.ts";
 import type { Server } from "../../server/requests/server.ts";

@@ -13,9 +13,10 @@ import {
   zxidOf,
 } from "../../base/ids.ts";
 import { isFault } from "../../base/errors.ts";
+import type { Millis } from "../../base/time.ts";
 import { Input } from "../../codec/bytes/input.ts";
 import { configText, parseMembership } from "../../server/config/config.ts";
-import type { Clock, Closable, Link, Millis } from "../../ports.ts";
+import type { Clock, Closable, Link } from "../../ports.ts";
 import { listenAtAny } from "../../server/peer/links/listen_any.ts";
 import { PacketLink } from "../../server/peer/links/packet_link.ts";
 import { bindAddresses, quorumAddresses, recordLimit } from "../../server/peer/settings.ts";

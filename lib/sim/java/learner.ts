@@ -2,6 +2,7 @@
 // their servers (quorum.md 5.4, 6.7, 6.8 and 7.5). Java's thread waits for the disk; here the link
 // is not read meanwhile.
 
+import type { Address } from "../../base/address.ts";
 import {
   type Epoch,
   epochOf,
@@ -13,7 +14,7 @@ import {
 } from "../../base/ids.ts";
 import { isFault } from "../../base/errors.ts";
 import { Input } from "../../codec/bytes/input.ts";
-import type { Address, Clock, Closable, Link } from "../../ports.ts";
+import type { Clock, Closable, Link } from "../../ports.ts";
 import {
   type QuorumPacket,
   readActivation,

@@ -9,6 +9,7 @@ import { DEFAULT_AUTH } from "../../server/auth/mod.ts";
 import { earlier } from "../../base/earlier.ts";
 import { Fault, isFault } from "../../base/errors.ts";
 import { type Epoch, hex, type Sid, type Zxid } from "../../base/ids.ts";
+import type { Trace } from "../../base/trace.ts";
 import type { Config } from "../../server/config/config.ts";
 import { ASIDE_MS } from "../../server/peer/disk_room.ts";
 import { ClientListener } from "../../server/peer/links/clients.ts";
@@ -26,7 +27,7 @@ import {
   serverOptions,
   treeOptions,
 } from "../../server/peer/settings.ts";
-import type { Clock, Network, Trace } from "../../ports.ts";
+import type { Clock, Network } from "../../ports.ts";
 import { SessionIds } from "../../server/requests/passwords.ts";
 import { Prepare } from "../../server/requests/prepare.ts";
 import type { Backend, ReconfigPlanner } from "../../server/requests/request.ts";

@@ -3,7 +3,7 @@
 
 import { equals } from "@std/bytes";
 import { maxOf, type SessionId, type Zxid } from "../../base/ids.ts";
-import type { Millis } from "../../ports.ts";
+import type { Millis } from "../../base/time.ts";
 import type { Stat } from "../../codec/records/data.ts";
 import { isSequential, parentOf } from "../../server/tree/paths.ts";
 import type { Tree } from "../../server/tree/tree.ts";

@@ -7,7 +7,8 @@
 import { isFault } from "../../base/errors.ts";
 import { type Epoch, hex, type Zxid } from "../../base/ids.ts";
 import type { Steps } from "../../base/steps.ts";
-import type { Clock, Millis } from "../../ports.ts";
+import type { Millis } from "../../base/time.ts";
+import type { Clock } from "../../ports.ts";
 import type { Tree } from "../../server/tree/tree.ts";
 import type { Txn } from "../../codec/txn/txn.ts";
 import { beginningSteps } from "./beginning.ts";

@@ -3,7 +3,8 @@
 
 import { Fault, isFault } from "../../base/errors.ts";
 import { counterOf, hex, type Zxid } from "../../base/ids.ts";
-import type { Millis, Trace } from "../../ports.ts";
+import type { Millis } from "../../base/time.ts";
+import type { Trace } from "../../base/trace.ts";
 import type { ReadingDisk } from "../../server/store/reading_disk.ts";
 import { NO_LOGS } from "../../server/store/survey.ts";
 import { noteStrays } from "../../server/store/copies.ts";

@@ -1,7 +1,7 @@
 // Decides until which time a running backup has every transaction. A restore trusts that time after
 // the last transaction of a history, so it must never reach into the gap that may follow.
 
-import type { Millis } from "../../ports.ts";
+import type { Millis } from "../../base/time.ts";
 
 const SILENCE_MS_MIN = 30_000;
 /** A process that does not ask for this long was suspended, and has not read its link. */

@@ -3,7 +3,7 @@
 // typed again is one fall, and so is a shell loop. The rules are in docs/protocol/accidents.md.
 
 import type { SessionId, Zxid } from "../../base/ids.ts";
-import type { Millis } from "../../ports.ts";
+import type { Millis } from "../../base/time.ts";
 import type { HistoryFolder } from "./histories.ts";
 import type { Change, Changed } from "./subtree_changes.ts";
 

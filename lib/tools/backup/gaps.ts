@@ -4,7 +4,7 @@
 import { isFault } from "../../base/errors.ts";
 import { counterOf, epochOf, type Zxid } from "../../base/ids.ts";
 import type { Steps } from "../../base/steps.ts";
-import type { Millis } from "../../ports.ts";
+import type { Millis } from "../../base/time.ts";
 import { follows } from "../../server/store/log/history.ts";
 import { LogReader } from "../../server/store/log/reader.ts";
 import { type DataFile, filesFrom, filesOf, SNAPSHOT } from "../../server/store/names.ts";

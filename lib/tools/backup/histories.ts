@@ -9,7 +9,8 @@
 
 import * as z from "zod/mini";
 import { type Epoch, hex, parseId, type Zxid } from "../../base/ids.ts";
-import type { Disk, Millis } from "../../ports.ts";
+import type { Millis } from "../../base/time.ts";
+import type { Disk } from "../../ports.ts";
 import type { ReadingDisk } from "../../server/store/reading_disk.ts";
 import type { DataDirs } from "../../server/store/data_dirs.ts";
 import {

@@ -3,7 +3,9 @@
 
 import { Fault, isFault } from "../../base/errors.ts";
 import { type Epoch, hex, type Zxid } from "../../base/ids.ts";
-import type { Clock, Disk, Millis, Trace } from "../../ports.ts";
+import type { Millis } from "../../base/time.ts";
+import type { Trace } from "../../base/trace.ts";
+import type { Clock, Disk } from "../../ports.ts";
 import { readSnapshotSteps } from "../../server/store/snapshot/reader.ts";
 import { type SnapshotInfo, SnapshotWriter } from "../../server/store/snapshot/writer.ts";
 import type { Tree } from "../../server/tree/tree.ts";

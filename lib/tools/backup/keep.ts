@@ -7,7 +7,8 @@
 // history before it stays whole, and each later one keeps its last state.
 
 import { isFault } from "../../base/errors.ts";
-import type { Disk, Millis } from "../../ports.ts";
+import type { Millis } from "../../base/time.ts";
+import type { Disk } from "../../ports.ts";
 import { type DataFile, filesFrom } from "../../server/store/names.ts";
 import {
   coversPath,

@@ -9,7 +9,8 @@
 
 import * as z from "zod/mini";
 import { hex, parseId } from "../../base/ids.ts";
-import type { Disk, Millis } from "../../ports.ts";
+import type { Millis } from "../../base/time.ts";
+import type { Disk } from "../../ports.ts";
 import { join } from "../../server/store/names.ts";
 import type { ReadingDisk } from "../../server/store/reading_disk.ts";
 import { readJson } from "../../base/text/json.ts";

@@ -3,7 +3,7 @@
 
 import { maxOf, type SessionId, type Zxid } from "../../base/ids.ts";
 import type { Steps } from "../../base/steps.ts";
-import type { Millis } from "../../ports.ts";
+import type { Millis } from "../../base/time.ts";
 import type { ReadingDisk } from "../../server/store/reading_disk.ts";
 import { ROOT, type Znode } from "../../server/tree/nodes.ts";
 import { CONFIG_PATH, type Tree } from "../../server/tree/tree.ts";

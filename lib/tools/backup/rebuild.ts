@@ -5,7 +5,8 @@
 import { Fault, isFault, plainReason } from "../../base/errors.ts";
 import { type Epoch, epochOf, hex, type Zxid } from "../../base/ids.ts";
 import type { Steps } from "../../base/steps.ts";
-import type { Disk, Trace } from "../../ports.ts";
+import type { Trace } from "../../base/trace.ts";
+import type { Disk } from "../../ports.ts";
 import { type DataFile, join, TEMPORARY } from "../../server/store/names.ts";
 import type { ReadingDisk } from "../../server/store/reading_disk.ts";
 import { type SnapshotInfo, SnapshotWriter } from "../../server/store/snapshot/writer.ts";

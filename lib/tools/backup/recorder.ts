@@ -3,9 +3,10 @@
 
 import { Fault, isFault } from "../../base/errors.ts";
 import { hex, type Zxid } from "../../base/ids.ts";
+import type { Millis } from "../../base/time.ts";
 import { type Consumer, Feed } from "../feed/feed.ts";
 import type { Source } from "../feed/source.ts";
-import type { Clock, Done, Millis } from "../../ports.ts";
+import type { Clock, Done } from "../../ports.ts";
 import type { Tree } from "../../server/tree/tree.ts";
 import type { Txn } from "../../codec/txn/txn.ts";
 import { Backup, type BackupOptions } from "./backup.ts";

@@ -1,7 +1,8 @@
 // Repairs the files of a writer that was killed. Its last log loses its torn end and gets its final
 // name. An unfinished snapshot is removed.
 
-import type { Disk, Trace } from "../../ports.ts";
+import type { Trace } from "../../base/trace.ts";
+import type { Disk } from "../../ports.ts";
 import { LOG_HEADER_SIZE, LogReader } from "../../server/store/log/reader.ts";
 import { filesOf, LOG, SNAPSHOT, TEMPORARY } from "../../server/store/names.ts";
 import { historiesOf } from "./histories.ts";

@@ -4,8 +4,9 @@
 import { isFault } from "../../base/errors.ts";
 import { hex } from "../../base/ids.ts";
 import type { Steps } from "../../base/steps.ts";
+import type { Trace } from "../../base/trace.ts";
 import { type Bookmark, markAt, markOf } from "../feed/bookmark.ts";
-import type { Disk, Trace } from "../../ports.ts";
+import type { Disk } from "../../ports.ts";
 import { LogReader } from "../../server/store/log/reader.ts";
 import type { Tree } from "../../server/tree/tree.ts";
 import { decodeTxn } from "../../codec/txn/txn.ts";

@@ -3,7 +3,7 @@
 
 import type { SessionId } from "../../base/ids.ts";
 import type { Steps } from "../../base/steps.ts";
-import type { Millis } from "../../ports.ts";
+import type { Millis } from "../../base/time.ts";
 import type { Txn } from "../../codec/txn/txn.ts";
 import { type Fall, Falls, type Run, STALL_MS, topOf } from "./falls.ts";
 import type { HistoryFolder } from "./histories.ts";

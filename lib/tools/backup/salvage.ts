@@ -4,7 +4,7 @@
 import { isFault } from "../../base/errors.ts";
 import { maxOf, minOf, type Zxid } from "../../base/ids.ts";
 import type { Steps } from "../../base/steps.ts";
-import type { Trace } from "../../ports.ts";
+import type { Trace } from "../../base/trace.ts";
 import { LOG_HEADER_SIZE, LogReader } from "../../server/store/log/reader.ts";
 import {
   type DataFile,

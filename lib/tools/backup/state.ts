@@ -4,7 +4,8 @@
 import { Fault } from "../../base/errors.ts";
 import { hex } from "../../base/ids.ts";
 import type { Steps } from "../../base/steps.ts";
-import type { Millis, Trace } from "../../ports.ts";
+import type { Millis } from "../../base/time.ts";
+import type { Trace } from "../../base/trace.ts";
 import { refuseNewerStrays } from "../../server/store/copies.ts";
 import { readMark, shortfall } from "../../server/store/mark.ts";
 import type { DataFile } from "../../server/store/names.ts";

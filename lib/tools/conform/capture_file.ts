@@ -1,9 +1,10 @@
 // Writes the connections of a run as a capture file, as if a sniffer had recorded them. `zkpeer
 // decode` and Wireshark read it.
 
+import type { Address } from "../../base/address.ts";
+import type { Millis } from "../../base/time.ts";
 import { TcpWriter, writePcapHeader, writePcapPacket } from "../capture/packets/write.ts";
 import { Output } from "../../codec/bytes/output.ts";
-import type { Address, Millis } from "../../ports.ts";
 import type { Outcome } from "./run.ts";
 
 const LOOPBACK = "127.0.0.1";

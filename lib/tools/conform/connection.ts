@@ -3,8 +3,10 @@
 // ClientSession is the client that follows the protocol; this one may also break it.
 
 import { Buffer } from "node:buffer";
+import type { Address } from "../../base/address.ts";
 import { Fault, isFault } from "../../base/errors.ts";
-import type { Address, Clock, Link, Millis, Network } from "../../ports.ts";
+import type { Millis } from "../../base/time.ts";
+import type { Clock, Link, Network } from "../../ports.ts";
 import { exchange } from "../remote/words.ts";
 import { FrameSplitter } from "../../codec/wire/frames.ts";
 

@@ -3,11 +3,12 @@
 // case has left open.
 
 import { concat } from "@std/bytes";
+import type { Address } from "../../base/address.ts";
 import { isFault } from "../../base/errors.ts";
 import { parseId } from "../../base/ids.ts";
 import { fromHex } from "../../base/hex_bytes.ts";
+import type { Millis } from "../../base/time.ts";
 import { isJsonObject, type Json } from "../../codec/bytes/json.ts";
-import type { Address, Millis } from "../../ports.ts";
 import { pause } from "../remote/remote.ts";
 import { ErrorCode, OpCode, opName, Xid } from "../../codec/txn/opcodes.ts";
 import {

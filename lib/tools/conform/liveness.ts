@@ -1,8 +1,9 @@
 // Decides whether the tested server is down. A port that refuses connections proves that. An open
 // port proves nothing: the server may be frozen, or a forwarder may accept connections in its place.
 
+import type { Address } from "../../base/address.ts";
 import { isFault } from "../../base/errors.ts";
-import type { Address, Millis } from "../../ports.ts";
+import type { Millis } from "../../base/time.ts";
 import { pause } from "../remote/remote.ts";
 import { connect } from "./case.ts";
 import { type ConnectionPorts, RawConnection } from "./connection.ts";

@@ -1,6 +1,6 @@
 // What became of a case, in every kind of test.
 
-import type { Millis } from "../../ports.ts";
+import type { Millis } from "../../base/time.ts";
 import type { CaseFacts } from "./case.ts";
 import type { Said } from "./conversation.ts";
 import type { Operation } from "./operations.ts";

@@ -2,7 +2,7 @@
 // what came back must be the same. Whether it is right does not matter here. Where the answers
 // differ, the case runs past the proxy again: what the server itself changes is no difference.
 
-import type { Address } from "../../ports.ts";
+import type { Address } from "../../base/address.ts";
 import type { Palette } from "../../base/text/palette.ts";
 import { asFailure } from "./blame.ts";
 import type { Case } from "./case.ts";

@@ -7,8 +7,11 @@
 // alone.
 
 import { Buffer } from "node:buffer";
+import type { Address } from "../../base/address.ts";
+import type { Random } from "../../base/random.ts";
+import type { Millis } from "../../base/time.ts";
 import { digestIdOf } from "../../server/auth/mod.ts";
-import type { Address, Clock, Millis, Random } from "../../ports.ts";
+import type { Clock } from "../../ports.ts";
 import { pause } from "../remote/remote.ts";
 import { AGAIN, deservesRetry, Retries } from "./again.ts";
 import { type Case, exists, type Need, ok } from "./case.ts";

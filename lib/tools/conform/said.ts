@@ -1,6 +1,6 @@
 // An entry in the record of a case, in every kind of test.
 
-import type { Millis } from "../../ports.ts";
+import type { Millis } from "../../base/time.ts";
 import type { Shown } from "./message.ts";
 
 /** Something that happened on a connection. */

@@ -2,8 +2,8 @@
 // they must not change. Nothing else depends on them.
 
 import { Buffer } from "node:buffer";
+import type { Millis } from "../../base/time.ts";
 import type { Json } from "../../codec/bytes/json.ts";
-import type { Millis } from "../../ports.ts";
 import { errorName, packetName } from "../../codec/txn/opcodes.ts";
 import { type Awaited, isErrorField, type Wrong } from "./wrong.ts";
 

@@ -1,6 +1,7 @@
 // Records what goes over the connections of a network, for a capture file.
 
-import type { Address, Clock, Link, Network } from "../../ports.ts";
+import type { Address } from "../../base/address.ts";
+import type { Clock, Link, Network } from "../../ports.ts";
 import type { WireEvent } from "./capture_file.ts";
 
 export class Tape {

@@ -4,8 +4,8 @@
 
 import { Buffer } from "node:buffer";
 import { hex, parseId } from "../../base/ids.ts";
+import type { Millis } from "../../base/time.ts";
 import type { Json } from "../../codec/bytes/json.ts";
-import type { Millis } from "../../ports.ts";
 import type { Rule, Value } from "./case.ts";
 import { isSince } from "./release.ts";
 import { shown } from "./sentences.ts";

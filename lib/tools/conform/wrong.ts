@@ -1,8 +1,8 @@
 // Why a case did not pass, as values. Second tries, causes and verdicts follow from their kinds and
 // numbers. sentences.ts has the words, and no decision looks at those.
 
+import type { Millis } from "../../base/time.ts";
 import type { Json } from "../../codec/bytes/json.ts";
-import type { Millis } from "../../ports.ts";
 import type { Operation } from "./operations.ts";
 
 export type Wrong = OfField | OfAnswer | OfClient | OfProxy | OfRun | Around | BrokenRule;

@@ -1,11 +1,11 @@
 // Answers the questions of the console's page. It only reads, and only while somebody asks. Visitors
 // share the answers about members, so more of them do not mean more work for the ensemble.
 
+import type { Millis } from "../../base/time.ts";
 import { nameOf } from "../../server/admin/sight.ts";
 import { type Status, statusOf } from "../../server/admin/status.ts";
 import { isZkError } from "../../client/errors.ts";
 import type { UsageRefusal } from "../../server/peer/operators/admin.ts";
-import type { Millis } from "../../ports.ts";
 import type { Monitor } from "../remote/monitor.ts";
 import { type Login, type Remote, usesTls, withSession } from "../remote/remote.ts";
 import { busiestFirst, SessionRates } from "../remote/session_rates.ts";

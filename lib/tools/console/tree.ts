@@ -4,10 +4,10 @@
 import { Buffer } from "node:buffer";
 import { Perm } from "../../server/auth/mod.ts";
 import { hex } from "../../base/ids.ts";
+import type { Millis } from "../../base/time.ts";
 import type { ZkClient } from "../../client/client.ts";
 import { nullOn, ZkError } from "../../client/errors.ts";
 import { type Acl, childPath, digestAcl } from "../../client/values.ts";
-import type { Millis } from "../../ports.ts";
 import type { Stat } from "../../codec/records/data.ts";
 import { ErrorCode } from "../../codec/txn/opcodes.ts";
 import type { Question, SearchResult, VisitorLogin, ZnodeView } from "../web/console_data.ts";

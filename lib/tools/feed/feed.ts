@@ -6,7 +6,8 @@
 // new transaction must lead from our tree to its digest. That is weaker: it leaves out sessions.
 
 import { counterOf, hex, type SessionId, type Zxid } from "../../base/ids.ts";
-import type { Clock, Closable, Trace } from "../../ports.ts";
+import type { Trace } from "../../base/trace.ts";
+import type { Clock, Closable } from "../../ports.ts";
 import type { Tree } from "../../server/tree/tree.ts";
 import { OpCode } from "../../codec/txn/opcodes.ts";
 import { DIGEST_VERSION, type Txn } from "../../codec/txn/txn.ts";

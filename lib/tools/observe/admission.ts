@@ -6,15 +6,16 @@
 // So the observer joins without serving, and waits for its leader to send a txn of that session.
 
 import { isEnough } from "../../server/auth/mod.ts";
-import { addressText, isAnyHost, isLoopback } from "../../base/address.ts";
+import { type Address, addressText, isAnyHost, isLoopback } from "../../base/address.ts";
 import { Fault } from "../../base/errors.ts";
 import { makerOf, type SessionId, type Sid } from "../../base/ids.ts";
 import { Rarely } from "../../base/rarely.ts";
+import type { Millis } from "../../base/time.ts";
+import type { Trace } from "../../base/trace.ts";
 import type { Config } from "../../server/config/config.ts";
 import type { Clearance, Guest } from "../../server/peer/guest/guest.ts";
 import type { Knocked } from "../../server/peer/self_test/knock.ts";
 import { authOptions } from "../../server/peer/settings.ts";
-import type { Address, Millis, Trace } from "../../ports.ts";
 import { type AnonymousPorts, type Answerer, readAnonymously } from "../remote/anonymous_read.ts";
 import { pause } from "../remote/remote.ts";
 import { USUAL_PORTS } from "../remote/target.ts";

@@ -1,13 +1,12 @@
 // Finds the quorum and election ports of an ensemble from client ports: in /zookeeper/config, or
 // with the word `conf`, because 3.4 has no such znode.
 
-import { addressText, bracketed } from "../../base/address.ts";
+import { type Address, addressText, bracketed } from "../../base/address.ts";
 import { Fault } from "../../base/errors.ts";
 import { type ZkClient, ZkError } from "../../client/client.ts";
 import { type LinkLoss, lossText } from "../../client/session_link.ts";
 import { configText } from "../../server/config/config.ts";
 import { toldMembership } from "../../server/peer/guest/answers.ts";
-import type { Address } from "../../ports.ts";
 import { openSession, type Remote } from "../remote/remote.ts";
 import { askMember } from "../remote/words.ts";
 import { ErrorCode } from "../../codec/txn/opcodes.ts";

@@ -1,13 +1,15 @@
 // Reads the znodes of one member as a client, and compares each with the observer's tree. It walks
 // that tree and not the member's, so it also gets below a znode that it may not read.
 
+import type { Address } from "../../base/address.ts";
 import { Fault } from "../../base/errors.ts";
 import { counterOf, type Zxid } from "../../base/ids.ts";
+import type { Millis } from "../../base/time.ts";
 import { OPEN_ACL, type ZkClient, ZkError } from "../../client/client.ts";
 import { Input } from "../../codec/bytes/input.ts";
 import { Output } from "../../codec/bytes/output.ts";
 import { LAG_MAX } from "../../server/peer/guest/pace.ts";
-import type { Address, Clock, Millis } from "../../ports.ts";
+import type { Clock } from "../../ports.ts";
 import { type ACL, readStat, type Stat } from "../../codec/records/data.ts";
 import { openSession, type Remote } from "../remote/remote.ts";
 import { sameMember } from "../remote/turns.ts";

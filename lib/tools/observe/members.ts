@@ -1,11 +1,10 @@
 // Where the members of the observed ensemble serve clients, and which member answers at an address.
 // A configuration often has no client ports, so such an address is a guess until it has answered.
 
-import { addressText } from "../../base/address.ts";
+import { type Address, addressText } from "../../base/address.ts";
 import type { Sid } from "../../base/ids.ts";
 import { ZkError } from "../../client/client.ts";
 import type { Membership } from "../../server/config/config.ts";
-import type { Address } from "../../ports.ts";
 import { identityInConf, sidsBehind } from "../remote/identity.ts";
 import { openSession, type Remote } from "../remote/remote.ts";
 import { sameMember } from "../remote/turns.ts";

@@ -1,6 +1,7 @@
 // The login for a guarded command of an AdminServer, and when a password must not be sent to it.
 
-import type { Address, Network } from "../../ports.ts";
+import type { Address } from "../../base/address.ts";
+import type { Network } from "../../ports.ts";
 import { type Login, type Remote, usesTls } from "./remote.ts";
 
 /**

@@ -3,11 +3,13 @@
 
 import { silenceOfDial } from "../../server/admin/exchange.ts";
 import { type Silence, TOO_SLOW } from "../../server/admin/silence.ts";
+import type { Address } from "../../base/address.ts";
 import type { SessionId } from "../../base/ids.ts";
+import type { Millis } from "../../base/time.ts";
 import { ZkError } from "../../client/client.ts";
 import { part } from "../../client/parts.ts";
 import { lossText } from "../../client/session_link.ts";
-import type { Address, Millis, Network } from "../../ports.ts";
+import type { Network } from "../../ports.ts";
 import { ErrorCode } from "../../codec/txn/opcodes.ts";
 import { clientOf, type Remote } from "./remote.ts";
 import { withTlsCause } from "./tls_mismatch.ts";

@@ -1,9 +1,9 @@
 // Turns the totals of `mntr` into the recent speed of one member's disk. A total alone would hide a
 // new fault, and would report an old one for ever.
 
+import type { Millis } from "../../base/time.ts";
 import { gaugeOf, type Serving } from "../../server/admin/facts.ts";
 import { type Flushes, SLOW_FLUSH_MS } from "../../server/admin/sight.ts";
-import type { Millis } from "../../ports.ts";
 
 const WINDOW_MS: Millis = 10_000;
 /** An average needs this many flushes or this much time, so that one hiccup is not an alarm. */

@@ -1,11 +1,12 @@
 // Finds out which member answers at an address, and which membership it has. The word `conf` tells
 // both. Where that is not allowed, a short session does.
 
+import type { Address } from "../../base/address.ts";
 import { isFault } from "../../base/errors.ts";
 import { makerOf, type SessionId, type Sid } from "../../base/ids.ts";
+import type { Millis } from "../../base/time.ts";
 import { nullOn } from "../../client/errors.ts";
 import { type Membership, parseMembership } from "../../server/config/dynamic_config.ts";
-import type { Address, Millis } from "../../ports.ts";
 import { pageOf } from "./page.ts";
 import { type Remote, withSession } from "./remote.ts";
 import { sameMember } from "./turns.ts";

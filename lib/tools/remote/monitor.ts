@@ -12,8 +12,8 @@ import {
 } from "../../server/admin/sight.ts";
 import { isSilent } from "../../server/admin/silence.ts";
 import { addressText, isAnyHost } from "../../base/address.ts";
+import type { Millis } from "../../base/time.ts";
 import type { Membership } from "../../server/config/dynamic_config.ts";
-import type { Millis } from "../../ports.ts";
 import { QuorumRule } from "../../server/zab/quorums.ts";
 import { Mismatches } from "./mismatches.ts";
 import { withOutlooks } from "./outlooks.ts";

@@ -1,12 +1,12 @@
 // Asks zkpeer members what their self-tests have found, and waits for the tests that are under way.
 
+import type { Millis } from "../../base/time.ts";
 import { lostMarksIn } from "../../server/admin/lost_history.ts";
 import { type Outlook, outlookIn } from "../../server/admin/outlook.ts";
 import { outlookRequest } from "../../server/admin/outlook_request.ts";
 import { processMarkIn } from "../../server/admin/process_mark.ts";
 import { active, doubtsOf, type SeenMember } from "../../server/admin/sight.ts";
 import { treeMarkIn } from "../../server/admin/tree_mark.ts";
-import type { Millis } from "../../ports.ts";
 import type { Probe } from "./probe.ts";
 import { pause, type Remote } from "./remote.ts";
 

@@ -12,8 +12,9 @@ import {
   type SeenMember,
   testersOf,
 } from "../../server/admin/sight.ts";
-import { isAnyHost } from "../../base/address.ts";
+import { type Address, isAnyHost } from "../../base/address.ts";
 import { Fault, plainReason } from "../../base/errors.ts";
+import type { Millis } from "../../base/time.ts";
 import type { Membership } from "../../server/config/dynamic_config.ts";
 import {
   knockAtAny,
@@ -22,7 +23,6 @@ import {
   type Knocked,
   type KnockPorts,
 } from "../../server/peer/self_test/knock.ts";
-import type { Address, Millis } from "../../ports.ts";
 import { certificateIn, clientHello } from "../../server/tls/hello.ts";
 import { livesOf } from "../../server/tls/stores.ts";
 import type { Probe } from "./probe.ts";

@@ -7,8 +7,8 @@ import { lacksDigests, LAG_MS, lagOf, type SeenMember } from "../../server/admin
 import type { Silence } from "../../server/admin/silence.ts";
 import { addressText } from "../../base/address.ts";
 import type { Sid, Zxid } from "../../base/ids.ts";
+import type { Millis } from "../../base/time.ts";
 import type { Membership } from "../../server/config/dynamic_config.ts";
-import type { Millis } from "../../ports.ts";
 import { QuorumRule } from "../../server/zab/quorums.ts";
 import { digestsOf, gaugesOf, readFacts } from "./facts.ts";
 import { flushInProgress, FlushTimes } from "./flush_times.ts";

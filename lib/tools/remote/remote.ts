@@ -1,9 +1,12 @@
 // The means to reach running servers: networks, with or without TLS, and logins. They are ports, so
 // this folder also runs in the simulator. wiring/connect.ts has those of this machine.
 
+import type { Address } from "../../base/address.ts";
+import type { Random } from "../../base/random.ts";
+import type { Millis } from "../../base/time.ts";
 import { NONCE_BYTES, nonceText } from "../../server/auth/sasl.ts";
 import { type ClientOptions, ZkClient } from "../../client/client.ts";
-import type { Address, Clock, Millis, Network, Random } from "../../ports.ts";
+import type { Clock, Network } from "../../ports.ts";
 
 export interface Login {
   readonly user: string;

@@ -1,8 +1,8 @@
 // How many requests each session of a member sends at present. `cons` has only counts since each
 // connection began, so a rate needs two answers.
 
+import type { Millis } from "../../base/time.ts";
 import type { Silence } from "../../server/admin/silence.ts";
-import type { Millis } from "../../ports.ts";
 import { type ConnectedSession, sessionsOf } from "./facts.ts";
 import type { Probe } from "./probe.ts";
 import { pause, type Remote } from "./remote.ts";

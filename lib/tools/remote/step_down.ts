@@ -1,9 +1,10 @@
 // Asks a leader to step down, through its AdminServer, and finds out who leads afterwards.
 
 import type { Silence } from "../../server/admin/silence.ts";
-import { addressText } from "../../base/address.ts";
+import { type Address, addressText } from "../../base/address.ts";
 import type { Sid } from "../../base/ids.ts";
-import type { Address, Millis, Network } from "../../ports.ts";
+import type { Millis } from "../../base/time.ts";
+import type { Network } from "../../ports.ts";
 import { adminLogin } from "./admin_login.ts";
 import { readFacts } from "./facts.ts";
 import { pageOf } from "./page.ts";

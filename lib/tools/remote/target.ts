@@ -1,7 +1,7 @@
 // Finds where the members of a running ensemble can be asked, from a connect string, a list of
 // members, or a zoo.cfg.
 
-import { addressText, isAnyHost, parseAddress } from "../../base/address.ts";
+import { type Address, addressText, isAnyHost, parseAddress } from "../../base/address.ts";
 import { Fault } from "../../base/errors.ts";
 import type { Sid } from "../../base/ids.ts";
 import { splitRoot } from "../../client/root.ts";
@@ -12,7 +12,6 @@ import {
   TOLERANT,
 } from "../../server/config/dynamic_config.ts";
 import { lastOfEach, parseProperties } from "../../server/config/properties.ts";
-import type { Address } from "../../ports.ts";
 import { type Remote, usesTls } from "./remote.ts";
 
 /** Where a member can be asked. */

@@ -2,9 +2,10 @@
 // Such a member may be well, and must not be called down. A closed connection alone does not show
 // that, because a proxy closes it too when its server is gone.
 
+import type { Address } from "../../base/address.ts";
+import type { Millis } from "../../base/time.ts";
 import { exchangeBytes } from "../../server/admin/exchange.ts";
 import type { Silence } from "../../server/admin/silence.ts";
-import type { Address, Millis } from "../../ports.ts";
 import { clientHello, isTlsRecord } from "../../server/tls/hello.ts";
 import { type Remote, usesTls } from "./remote.ts";
 

@@ -14,7 +14,7 @@ import {
 } from "../../server/admin/sight.ts";
 import type { TreeMark } from "../../server/admin/tree_mark.ts";
 import { counterOf, maxOf } from "../../base/ids.ts";
-import type { Millis } from "../../ports.ts";
+import type { Millis } from "../../base/time.ts";
 import { outlookOf } from "./outlooks.ts";
 import type { Probe } from "./probe.ts";
 import { pause, type Remote } from "./remote.ts";

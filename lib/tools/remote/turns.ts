@@ -1,9 +1,10 @@
 // Remembers which address of a name was found serving, so that all questions to one place reach one
 // member. A name may have an address for each member, and answers of two must not be mixed.
 
+import type { Address } from "../../base/address.ts";
 import type { ClientOptions } from "../../client/client.ts";
 import { rotated } from "../../client/rotation.ts";
-import type { Address, Network } from "../../ports.ts";
+import type { Network } from "../../ports.ts";
 
 const turns = new WeakMap<Address, number>();
 

@@ -1,10 +1,11 @@
 // Asks a member as an operator does: by a four-letter word on its client port, or by the page of its
 // AdminServer if the word is not allowed (operations.md 2 and 3).
 
-import { addressText } from "../../base/address.ts";
+import { type Address, addressText } from "../../base/address.ts";
+import type { Millis } from "../../base/time.ts";
 import { exchangeBytes, type Exchanged } from "../../server/admin/exchange.ts";
 import { type Silence, TOO_SLOW } from "../../server/admin/silence.ts";
-import type { Address, Millis, Network } from "../../ports.ts";
+import type { Network } from "../../ports.ts";
 import { isTlsRecord } from "../../server/tls/hello.ts";
 import { pageOf } from "./page.ts";
 import { type Remote, usesTls } from "./remote.ts";

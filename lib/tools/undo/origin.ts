@@ -3,10 +3,10 @@
 // state but is not in it proves the opposite, and so does a zxid that is behind the state.
 
 import type { Zxid } from "../../base/ids.ts";
+import type { Millis } from "../../base/time.ts";
 import type { ZkClient } from "../../client/client.ts";
 import { isZkError, nullOn, PASSING_ERRORS } from "../../client/errors.ts";
 import { childPath, parentPath } from "../../client/values.ts";
-import type { Millis } from "../../ports.ts";
 import { ROOT } from "../../server/tree/nodes.ts";
 import type { TreeView } from "../../server/tree/view.ts";
 import { ErrorCode } from "../../codec/txn/opcodes.ts";

@@ -3,8 +3,9 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import type { Address } from "../../../lib/base/address.ts";
 import { Fault } from "../../../lib/base/errors.ts";
-import type { Address, Closable, Link, LinkHandler, Network } from "../../../lib/ports.ts";
+import type { Closable, Link, LinkHandler, Network } from "../../../lib/ports.ts";
 
 export interface NetworkUnderTest {
   readonly network: Network;

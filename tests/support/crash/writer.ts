@@ -2,12 +2,12 @@
 // which were acknowledged with which zxid, and then compares that with the state of the server.
 
 import assert from "node:assert/strict";
+import type { Address } from "../../../lib/base/address.ts";
 import { OPEN_ACL, ZkClient, ZkError } from "../../../lib/client/client.ts";
 import type { Reply } from "../../../lib/client/session.ts";
 import type { Output } from "../../../lib/codec/bytes/output.ts";
 import { HostClock } from "../../../lib/host/clock.ts";
 import { HostNetwork } from "../../../lib/host/net/network.ts";
-import type { Address } from "../../../lib/ports.ts";
 import * as records from "../../../lib/codec/records/client.ts";
 import { ErrorCode, OpCode } from "../../../lib/codec/txn/opcodes.ts";
 import { readMultiResponse, writeMultiRequest } from "../../../lib/codec/wire/multi.ts";

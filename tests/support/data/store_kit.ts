@@ -2,7 +2,10 @@
 // transactions with the resulting tree, and a function that runs a memory disk.
 
 import type { Zxid } from "../../../lib/base/ids.ts";
-import type { Clock, Instant, Random, Trace } from "../../../lib/ports.ts";
+import type { Random } from "../../../lib/base/random.ts";
+import type { Instant } from "../../../lib/base/time.ts";
+import type { Trace } from "../../../lib/base/trace.ts";
+import type { Clock } from "../../../lib/ports.ts";
 import type { ACL } from "../../../lib/codec/records/data.ts";
 import type { StoreOptions, StorePorts } from "../../../lib/server/store/store.ts";
 import { storeDefaults } from "../fakes/options.ts";

@@ -2,8 +2,8 @@
 // and whose disk answers when the test says so.
 
 import type { Zxid } from "../../../lib/base/ids.ts";
+import type { Instant } from "../../../lib/base/time.ts";
 import { Output } from "../../../lib/codec/bytes/output.ts";
-import type { Instant } from "../../../lib/ports.ts";
 import { type QuorumPacket, writeForwardedHeader } from "../../../lib/codec/records/quorum.ts";
 import { OpCode, packetName, PacketType } from "../../../lib/codec/txn/opcodes.ts";
 import { makeTxn, type Txn } from "../../../lib/codec/txn/txn.ts";

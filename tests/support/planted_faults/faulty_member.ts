@@ -5,6 +5,7 @@
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import type { Address } from "../../../lib/base/address.ts";
 import { isFault } from "../../../lib/base/errors.ts";
 import { Output } from "../../../lib/codec/bytes/output.ts";
 import { loadConfig } from "../../../lib/server/config/config.ts";
@@ -17,7 +18,7 @@ import { HostDisk } from "../../../lib/host/disk/disk.ts";
 import { HostNetwork } from "../../../lib/host/net/network.ts";
 import { HostRandom } from "../../../lib/host/random.ts";
 import { Peer } from "../../../lib/server/peer/peer.ts";
-import type { Address, Link, LinkHandler, Network } from "../../../lib/ports.ts";
+import type { Link, LinkHandler, Network } from "../../../lib/ports.ts";
 import type { Notification } from "../../../lib/codec/records/election.ts";
 import { type QuorumPacket, writeQuorumPacket } from "../../../lib/codec/records/quorum.ts";
 import { PacketType } from "../../../lib/codec/txn/opcodes.ts";

@@ -6,8 +6,8 @@
 
 import { networkInterfaces } from "node:os";
 import process from "node:process";
+import type { Address } from "../../../base/address.ts";
 import { assert } from "../../../base/assert.ts";
-import type { Address } from "../../../ports.ts";
 
 /** The same on x64 and arm64. */
 export const Errno = {

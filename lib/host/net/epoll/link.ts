@@ -2,10 +2,11 @@
 // not take is queued. A held link is not read, so TCP makes its sender wait. The link of a client
 // sends long writes in pieces, which take turns with the server's other work.
 
-import { addressText } from "../../../base/address.ts";
+import { type Address, addressText } from "../../../base/address.ts";
 import type { Fault } from "../../../base/errors.ts";
 import type { ClientTurns } from "../../../base/client_turns.ts";
-import type { Address, Closable, Link, LinkHandler, Millis } from "../../../ports.ts";
+import type { Millis } from "../../../base/time.ts";
+import type { Closable, Link, LinkHandler } from "../../../ports.ts";
 import { soon } from "../../loop_work.ts";
 import { SendQueue } from "../send_queue.ts";
 import { linger, PIECE_BYTES, plainHost, queueMax } from "../socket_link.ts";

@@ -20,7 +20,7 @@ import { assert } from "../../../base/assert.ts";
 import type { ClientTurns } from "../../../base/client_turns.ts";
 import { copyOf } from "../../../base/copy.ts";
 import { Deque } from "../../../base/deque.ts";
-import type { Millis } from "../../../ports.ts";
+import type { Millis } from "../../../base/time.ts";
 import {
   loopWork,
   needTimer,

@@ -2,10 +2,11 @@
 
 import type { Socket } from "node:net";
 import { clearTimeout, setTimeout } from "node:timers";
-import { addressText } from "../../../base/address.ts";
+import { type Address, addressText } from "../../../base/address.ts";
 import type { Fault } from "../../../base/errors.ts";
 import type { ClientTurns } from "../../../base/client_turns.ts";
-import type { Address, Closable, Link, ListenOptions, Millis } from "../../../ports.ts";
+import type { Millis } from "../../../base/time.ts";
+import type { Closable, Link, ListenOptions } from "../../../ports.ts";
 import { listenerAddress, USUAL_IP_FLAGS } from "../address_order.ts";
 import { ALL_IPV4 } from "../any_host.ts";
 import { HANDLES_MIN, LOOK_EVERY } from "../deaf_listeners.ts";

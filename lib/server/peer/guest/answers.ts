@@ -1,11 +1,10 @@
 // What a guest concludes from the answers of members: whether one of them is an established leader,
 // who the members are, and how they differ from the user's list.
 
-import { addressText, isAnyHost } from "../../../base/address.ts";
+import { type Address, addressText, isAnyHost } from "../../../base/address.ts";
 import { isFault } from "../../../base/errors.ts";
 import { epochOf, type Sid } from "../../../base/ids.ts";
 import { type MemberAddress, type Membership, parseMembership } from "../../config/config.ts";
-import type { Address } from "../../../ports.ts";
 import type { Notification } from "../../../codec/records/election.ts";
 import { ServerState } from "../../zab/election/election.ts";
 

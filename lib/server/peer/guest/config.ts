@@ -2,8 +2,9 @@
 // none of a member's files and ports. It opens a port only when asked, and then with the TLS and
 // SASL that the configuration sets for such a port.
 
-import { isAnyHost } from "../../../base/address.ts";
+import { type Address, isAnyHost } from "../../../base/address.ts";
 import { Fault } from "../../../base/errors.ts";
+import type { Random } from "../../../base/random.ts";
 import {
   type Complaint,
   complaintText,
@@ -12,7 +13,6 @@ import {
   type HostPort,
   loadConfig,
 } from "../../config/config.ts";
-import type { Address, Random } from "../../../ports.ts";
 import { drawGuestId } from "./ids.ts";
 
 /** Like any default, a file and `--set` override these. */

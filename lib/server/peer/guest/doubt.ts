@@ -4,9 +4,9 @@
 
 import { addressText } from "../../../base/address.ts";
 import { type Epoch, type Sid, type Zxid, zxidOf } from "../../../base/ids.ts";
+import type { Millis } from "../../../base/time.ts";
 import type { Config, Membership } from "../../config/config.ts";
 import { votersOf } from "../../config/dynamic_config.ts";
-import type { Millis } from "../../../ports.ts";
 import type { Notification } from "../../../codec/records/election.ts";
 import { ServerState } from "../../zab/election/election.ts";
 import { Quorums } from "../../zab/quorums.ts";

@@ -9,11 +9,13 @@
 // long, so the guest also searches for a successor of its leader while it pauses, and while that
 // leader is silent.
 
-import { addressText, isLoopback } from "../../../base/address.ts";
+import { type Address, addressText, isLoopback } from "../../../base/address.ts";
 import { ExitCode, Fault } from "../../../base/errors.ts";
 import type { Epoch, Sid, Zxid } from "../../../base/ids.ts";
+import type { Random } from "../../../base/random.ts";
+import type { Millis } from "../../../base/time.ts";
 import { type Config, configText, type Membership } from "../../config/config.ts";
-import type { Address, Clock, Closable, Link, Millis, Network, Random } from "../../../ports.ts";
+import type { Clock, Closable, Link, Network } from "../../../ports.ts";
 import type { CloseReason } from "../../requests/keeping.ts";
 import { SessionIds } from "../../requests/passwords.ts";
 import type { Server } from "../../requests/server.ts";

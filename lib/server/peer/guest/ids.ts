@@ -3,8 +3,8 @@
 // (quorum.md 1.3). Only the top byte of its clients' session ids must be small (client.md 2.4).
 
 import { makerOf, type SessionId, type Sid } from "../../../base/ids.ts";
+import type { Random } from "../../../base/random.ts";
 import type { Membership } from "../../config/config.ts";
-import type { Random } from "../../../ports.ts";
 
 /**
  * Every guest greets a leader with this id, because Java keeps metrics for each id until its JVM

@@ -2,11 +2,12 @@
 // a vote for nobody, in the form of 3.4.6, which has no room for a membership. A member answers a
 // server that is not a voter, and does nothing else with its message (quorum.md 2.4 rule 1).
 
-import { addressText } from "../../../base/address.ts";
+import { type Address, addressText } from "../../../base/address.ts";
 import { Fault, isFault } from "../../../base/errors.ts";
 import type { Sid } from "../../../base/ids.ts";
+import type { Millis } from "../../../base/time.ts";
 import { Output } from "../../../codec/bytes/output.ts";
-import type { Address, Clock, Closable, Link, Millis } from "../../../ports.ts";
+import type { Clock, Closable, Link } from "../../../ports.ts";
 import type { Notification } from "../../../codec/records/election.ts";
 import {
   notificationFrame,

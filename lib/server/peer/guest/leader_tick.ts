@@ -1,6 +1,6 @@
 // Estimates the tickTime of a leader, which no packet tells. A leader sends a PING every half tick.
 
-import type { Millis } from "../../../ports.ts";
+import type { Millis } from "../../../base/time.ts";
 
 /** A pause of either process makes one gap longer, so the shortest of this many counts. */
 const GAPS = 2;

@@ -6,7 +6,7 @@
 
 import { Deque } from "../../../base/deque.ts";
 import type { Zxid } from "../../../base/ids.ts";
-import type { Millis } from "../../../ports.ts";
+import type { Millis } from "../../../base/time.ts";
 
 /** The leader holds the writes of at most this time for a guest that is synced. */
 export const LAG_MAX: Millis = 10_000;

@@ -7,12 +7,13 @@
 // A quorum port closes with its leadership. So after the second answer, the link cannot lead to a
 // later leader that still waits for its quorum.
 
-import { addressText } from "../../../base/address.ts";
+import { type Address, addressText } from "../../../base/address.ts";
 import { Fault } from "../../../base/errors.ts";
 import type { Epoch, Sid } from "../../../base/ids.ts";
 import { Rarely } from "../../../base/rarely.ts";
+import type { Millis } from "../../../base/time.ts";
 import type { Config, Membership } from "../../config/config.ts";
-import type { Address, Clock, Closable, Link, Millis, Network } from "../../../ports.ts";
+import type { Clock, Closable, Link, Network } from "../../../ports.ts";
 import type { Notification } from "../../../codec/records/election.ts";
 import { Departures } from "../../zab/election/departures.ts";
 import { ServerState } from "../../zab/election/election.ts";

@@ -1,9 +1,10 @@
 // Asks members with `srvr` whether they serve clients. A leader and its followers do that only when
 // the epoch is established. Their votes cannot always show it (answers.ts).
 
-import { addressText } from "../../../base/address.ts";
+import { type Address, addressText } from "../../../base/address.ts";
+import type { Millis } from "../../../base/time.ts";
 import { exchangeBytes } from "../../admin/exchange.ts";
-import type { Address, Closable, Millis } from "../../../ports.ts";
+import type { Closable } from "../../../ports.ts";
 import type { ElectionPorts } from "../links/election.ts";
 
 /** A firewall before a client port delays the guest by this much. */

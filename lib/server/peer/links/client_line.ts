@@ -3,9 +3,9 @@
 //
 // Must agree with Java's QuorumPeer.processReconfig.
 
-import { isAnyHost } from "../../../base/address.ts";
+import { type Address, isAnyHost } from "../../../base/address.ts";
+import type { Trace } from "../../../base/trace.ts";
 import type { Member } from "../../config/dynamic_config.ts";
-import type { Address, Trace } from "../../../ports.ts";
 import type { ClientListener } from "./clients.ts";
 
 function addressOf(line: Member | undefined, isSecure: boolean): Address | null {

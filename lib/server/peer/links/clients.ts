@@ -3,12 +3,14 @@
 //
 // Must agree with Java's NIOServerCnxnFactory; the words with operations.md 2.1.
 
-import { isAnyHost, listenerText } from "../../../base/address.ts";
+import { type Address, isAnyHost, listenerText } from "../../../base/address.ts";
 import type { AuthOptions } from "../../auth/mod.ts";
 import { assert } from "../../../base/assert.ts";
 import { Fault } from "../../../base/errors.ts";
 import type { ClientTurns } from "../../../base/client_turns.ts";
-import type { Address, Clock, Closable, Link, Millis, Network, Trace } from "../../../ports.ts";
+import type { Millis } from "../../../base/time.ts";
+import type { Trace } from "../../../base/trace.ts";
+import type { Clock, Closable, Link, Network } from "../../../ports.ts";
 import type { Connection } from "../../requests/connection.ts";
 import type { Server } from "../../requests/server.ts";
 import { LinkClient } from "./link_client.ts";

@@ -5,21 +5,14 @@
 //
 // Must agree with QuorumCnxManager.Listener and its workers (quorum.md 1).
 
-import { addressText, isAnyHost, listenerText } from "../../../base/address.ts";
+import { type Address, addressText, isAnyHost, listenerText } from "../../../base/address.ts";
 import { Fault } from "../../../base/errors.ts";
 import { type Epoch, hex, type Sid, type Zxid } from "../../../base/ids.ts";
 import { Rarely } from "../../../base/rarely.ts";
+import type { Millis } from "../../../base/time.ts";
+import type { Level, Trace } from "../../../base/trace.ts";
 import { Output } from "../../../codec/bytes/output.ts";
-import type {
-  Address,
-  Clock,
-  Closable,
-  Level,
-  Link,
-  Millis,
-  Network,
-  Trace,
-} from "../../../ports.ts";
+import type { Clock, Closable, Link, Network } from "../../../ports.ts";
 import type { Notification } from "../../../codec/records/election.ts";
 import {
   CONSULTING_SID,

@@ -4,8 +4,9 @@
 //
 // Must agree with the constructor of Java's Leader.
 
+import type { Address } from "../../../base/address.ts";
 import { Fault } from "../../../base/errors.ts";
-import type { Address, Closable, Link, ListenOptions, Network } from "../../../ports.ts";
+import type { Closable, Link, ListenOptions, Network } from "../../../ports.ts";
 
 export interface ListenHandler {
   accepted(link: Link): void;

@@ -4,8 +4,9 @@
 
 import { javaHost } from "../../../base/address.ts";
 import { isFault } from "../../../base/errors.ts";
+import type { Millis } from "../../../base/time.ts";
 import { Input } from "../../../codec/bytes/input.ts";
-import type { Clock, Link, Millis } from "../../../ports.ts";
+import type { Clock, Link } from "../../../ports.ts";
 import { wordOf } from "../../requests/words.ts";
 import { readConnectRequest } from "../../../codec/wire/client.ts";
 import { FrameSplitter } from "../../../codec/wire/frames.ts";

@@ -2,7 +2,7 @@
 // (quorum.md 6.12). It writes whole packets, so PINGs may come between them.
 
 import type { Zxid } from "../../../base/ids.ts";
-import type { Millis } from "../../../ports.ts";
+import type { Millis } from "../../../base/time.ts";
 import type { Txn } from "../../../codec/txn/txn.ts";
 import type { LeaderEffect } from "../../zab/leader/events.ts";
 import { missedPackets } from "../../zab/serving/backlog.ts";

@@ -6,21 +6,20 @@
 import { memberName } from "../../auth/kerberos_names.ts";
 import { type AcceptingSide, DigestAcceptor, KerberosAcceptor } from "../../auth/mechanism.ts";
 import { NONCE_BYTES, nonceText, type SaslCredentials } from "../../auth/sasl.ts";
-import { addressText } from "../../../base/address.ts";
+import { type Address, addressText } from "../../../base/address.ts";
 import { assert } from "../../../base/assert.ts";
 import { Fault, isFault } from "../../../base/errors.ts";
+import type { Random } from "../../../base/random.ts";
+import type { Millis } from "../../../base/time.ts";
+import type { Trace } from "../../../base/trace.ts";
 import type {
-  Address,
   Clock,
   Closable,
   Kerberos,
   Link,
   LinkHandler,
   ListenOptions,
-  Millis,
   Network,
-  Random,
-  Trace,
 } from "../../../ports.ts";
 import { ByteQueue } from "../../../codec/wire/frames.ts";
 import {

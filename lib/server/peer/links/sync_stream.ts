@@ -5,7 +5,7 @@
 // Must agree with Java's LearnerHandler and LearnerSnapshot: the order of packets, the bytes of the
 // snapshot and its signature.
 
-import type { Millis } from "../../../ports.ts";
+import type { Millis } from "../../../base/time.ts";
 import type { TreeDump } from "../../tree/dump.ts";
 import { PacketType } from "../../../codec/txn/opcodes.ts";
 import { SNAPSHOT_SIGNATURE } from "../../../codec/wire/learner.ts";

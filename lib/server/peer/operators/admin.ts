@@ -6,21 +6,14 @@
 
 import * as z from "zod/mini";
 import { done, failed, type Page, text } from "../../admin/routes.ts";
-import { listenerText } from "../../../base/address.ts";
+import { type Address, listenerText } from "../../../base/address.ts";
 import { fields, jsonText } from "../../admin/json.ts";
 import { AdminPages } from "../../admin/pages.ts";
 import { Fault, isFault } from "../../../base/errors.ts";
 import { hex, type Sid, type Zxid } from "../../../base/ids.ts";
-import type {
-  Address,
-  Clock,
-  Closable,
-  Disk,
-  Http,
-  HttpExchange,
-  Millis,
-  Trace,
-} from "../../../ports.ts";
+import type { Millis } from "../../../base/time.ts";
+import type { Trace } from "../../../base/trace.ts";
+import type { Clock, Closable, Disk, Http, HttpExchange } from "../../../ports.ts";
 import type { SnapshotInfo } from "../../store/store.ts";
 import { readJson } from "../../../base/text/json.ts";
 import type { Tree, TreeOptions } from "../../tree/tree.ts";

@@ -1,8 +1,8 @@
 // Makes the audit log of one server: the user that it runs as, and where its lines go.
 
+import type { Trace } from "../../../base/trace.ts";
 import type { AuthOptions } from "../../auth/mod.ts";
 import type { Config } from "../../config/config.ts";
-import type { Trace } from "../../../ports.ts";
 import { Audit, type AuditSink } from "../../requests/audit.ts";
 import { authOptions } from "../settings.ts";
 import type { HostFacts } from "./operator.ts";

@@ -2,8 +2,10 @@
 // `status`. It only tells, and decides nothing. It has no timer: its samples are the delays of the
 // self-test's alarm, which rings twice a second anyway.
 
+import type { Millis } from "../../../base/time.ts";
+import type { Trace } from "../../../base/trace.ts";
 import { type Lateness, LATENESS_ADVICE } from "../../admin/outlook.ts";
-import type { Millis, Processor, ProcessorGroup, Trace } from "../../../ports.ts";
+import type { Processor, ProcessorGroup } from "../../../ports.ts";
 
 /** A sample is late from here on. A loop that is merely busy has much shorter turns. */
 const LATE_MS: Millis = 50;

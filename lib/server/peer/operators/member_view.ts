@@ -1,9 +1,9 @@
 // A member of an ensemble as the AdminServer shows it: who leads, who votes, which observers follow.
 
 import type { MemberView, ObserverView, VoterView } from "../../admin/page_views.ts";
+import type { Address } from "../../../base/address.ts";
 import type { Sid } from "../../../base/ids.ts";
 import { votersOf } from "../../config/dynamic_config.ts";
-import type { Address } from "../../../ports.ts";
 import type { Config, Member } from "../../config/config.ts";
 import type { EnsembleMember } from "../member.ts";
 import { electionAddresses, quorumAddresses } from "../settings.ts";

@@ -4,10 +4,11 @@
 
 import type { Sender } from "../../admin/page_auth.ts";
 import { prometheusText, type PrometheusView } from "../../admin/prometheus.ts";
-import { addressText } from "../../../base/address.ts";
+import { type Address, addressText } from "../../../base/address.ts";
 import { Fault } from "../../../base/errors.ts";
+import type { Millis } from "../../../base/time.ts";
 import type { PrometheusSettings } from "../../config/prometheus.ts";
-import type { Address, Clock, Closable, Http, HttpExchange, Millis } from "../../../ports.ts";
+import type { Clock, Closable, Http, HttpExchange } from "../../../ports.ts";
 import { senderOf } from "./sender.ts";
 
 const IDLE_MS: Millis = 30_000;

@@ -6,9 +6,11 @@ import { done, failed, type Page } from "../../admin/routes.ts";
 import { parseNameRules } from "../../auth/kerberos_names.ts";
 import { checkAuthOptions } from "../../auth/mod.ts";
 import { Fault, isFault } from "../../../base/errors.ts";
+import type { Millis } from "../../../base/time.ts";
+import type { Trace } from "../../../base/trace.ts";
 import { changesOf, lostKeys, placeText } from "../../config/changes.ts";
 import type { Config, ConfigResult } from "../../config/config.ts";
-import type { Clock, Millis, Trace } from "../../../ports.ts";
+import type { Clock } from "../../../ports.ts";
 import { authOptions } from "../settings.ts";
 import type { ShownServer } from "./operator.ts";
 

@@ -6,7 +6,8 @@
 
 import { Fault, isFault } from "../../../base/errors.ts";
 import type { Zxid } from "../../../base/ids.ts";
-import type { Clock, Disk, Millis } from "../../../ports.ts";
+import type { Millis } from "../../../base/time.ts";
+import type { Clock, Disk } from "../../../ports.ts";
 import type { StatPersisted } from "../../../codec/records/data.ts";
 import { join } from "../../store/names.ts";
 import {

@@ -4,7 +4,8 @@
 // Must agree with the part of Java's LearnerHandler that is a session's owner (quorum.md 7.10).
 
 import type { Sid, Zxid } from "../../../base/ids.ts";
-import type { Clock, Millis } from "../../../ports.ts";
+import type { Millis } from "../../../base/time.ts";
+import type { Clock } from "../../../ports.ts";
 import type { Owner } from "../../requests/request.ts";
 import type { Tally } from "../../requests/stats.ts";
 import type { TreeDump } from "../../tree/dump.ts";

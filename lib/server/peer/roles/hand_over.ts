@@ -7,7 +7,8 @@
 // txn, which changes nothing. It then has the longest history, and Java members elect it too.
 
 import type { Sid } from "../../../base/ids.ts";
-import type { Clock, Millis } from "../../../ports.ts";
+import type { Millis } from "../../../base/time.ts";
+import type { Clock } from "../../../ports.ts";
 
 /** How long each state may last. Clients wait meanwhile. */
 const WITHIN: Millis = 1000;

@@ -2,7 +2,7 @@
 // leader asks its learners whether they can read that size (zab/leader/sizes.ts). Until they have
 // answered, this write and all later ones wait, so that the order is kept.
 
-import type { Trace } from "../../../ports.ts";
+import type { Trace } from "../../../base/trace.ts";
 import type { Request } from "../../requests/request.ts";
 import { PACKET_BUFFER_LEAST } from "../../../codec/wire/learner.ts";
 import type { Leader } from "../../zab/leader/leader.ts";

@@ -4,11 +4,12 @@
 // Must agree with Java's Leader, LearnerHandler and LeaderZooKeeperServer. A learner that sends
 // invalid packets, or reads too slowly, loses its link. Nothing else is affected.
 
-import { listenerText } from "../../../base/address.ts";
+import { type Address, listenerText } from "../../../base/address.ts";
 import { assert, unreachable } from "../../../base/assert.ts";
 import type { Fault } from "../../../base/errors.ts";
 import { type Epoch, hex, type SessionId, type Sid, type Zxid, zxidOf } from "../../../base/ids.ts";
-import type { Address, Clock, Closable, Instant, Link, Millis } from "../../../ports.ts";
+import type { Instant, Millis } from "../../../base/time.ts";
+import type { Clock, Closable, Link } from "../../../ports.ts";
 import {
   type Backend,
   expiryRequest,

@@ -5,6 +5,7 @@
 // Must agree with Java's Learner, Follower and Observer. A snapshot counts only when it is complete
 // and flushed to disk. An incomplete one leaves nothing behind (ZOOKEEPER-2872, 3642).
 
+import type { Address } from "../../../base/address.ts";
 import { assert, unreachable } from "../../../base/assert.ts";
 import { Deque } from "../../../base/deque.ts";
 import { ExitCode, Fault, isFault } from "../../../base/errors.ts";
@@ -16,7 +17,8 @@ import {
   type Sid,
   type Zxid,
 } from "../../../base/ids.ts";
-import type { Address, Clock, Closable, Instant, Link, Millis } from "../../../ports.ts";
+import type { Instant, Millis } from "../../../base/time.ts";
+import type { Clock, Closable, Link } from "../../../ports.ts";
 import type { Backend, Request } from "../../requests/request.ts";
 import type { Server } from "../../requests/server.ts";
 import type { Tally } from "../../requests/stats.ts";

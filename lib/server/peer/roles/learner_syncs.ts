@@ -4,7 +4,8 @@
 // Must agree with the sync that Java's LearnerHandler does (quorum.md 6).
 
 import { hex, maxOf, type Sid, type Zxid } from "../../../base/ids.ts";
-import type { Clock, Millis } from "../../../ports.ts";
+import type { Millis } from "../../../base/time.ts";
+import type { Clock } from "../../../ports.ts";
 import type { Txn } from "../../../codec/txn/txn.ts";
 import {
   type CatchUpInput,

@@ -8,7 +8,8 @@
 import { listenerText } from "../../../base/address.ts";
 import { Fault } from "../../../base/errors.ts";
 import { type Epoch, hex, type SessionId, type Sid, type Zxid } from "../../../base/ids.ts";
-import type { Clock, Closable, Instant, Link, Millis } from "../../../ports.ts";
+import type { Instant, Millis } from "../../../base/time.ts";
+import type { Clock, Closable, Link } from "../../../ports.ts";
 import { kindOf } from "../../requests/op_kinds.ts";
 import { REFUSAL } from "../../requests/request.ts";
 import { OpCode, PacketType } from "../../../codec/txn/opcodes.ts";

@@ -3,7 +3,8 @@
 
 import { Deque } from "../../../base/deque.ts";
 import type { Zxid } from "../../../base/ids.ts";
-import type { Instant, Trace } from "../../../ports.ts";
+import type { Instant } from "../../../base/time.ts";
+import type { Trace } from "../../../base/trace.ts";
 import type { Prepare } from "../../requests/prepare.ts";
 import { LOCAL, type Request } from "../../requests/request.ts";
 import { OpCode } from "../../../codec/txn/opcodes.ts";

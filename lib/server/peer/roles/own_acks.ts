@@ -5,7 +5,7 @@
 
 import { Deque } from "../../../base/deque.ts";
 import { minOf, numberOf, type Sid, type Zxid } from "../../../base/ids.ts";
-import type { Millis } from "../../../ports.ts";
+import type { Millis } from "../../../base/time.ts";
 import type { Tally } from "../../requests/stats.ts";
 import type { Txn } from "../../../codec/txn/txn.ts";
 import type { RoleContext } from "./role.ts";

@@ -3,7 +3,7 @@
 // sessions is followed by a probe, whose answer is the receipt for that report.
 
 import { Deque } from "../../../base/deque.ts";
-import type { Millis } from "../../../ports.ts";
+import type { Millis } from "../../../base/time.ts";
 
 /**
  * Why a probe was sent: behind a report, for a newer proof alone, for a guest that measures its

@@ -7,8 +7,10 @@
 
 import type { Fault } from "../../../base/errors.ts";
 import type { Epoch, Sid, Zxid } from "../../../base/ids.ts";
+import type { Millis } from "../../../base/time.ts";
+import type { Trace } from "../../../base/trace.ts";
 import type { Member } from "../../config/config.ts";
-import type { Clock, Millis, Network, Trace } from "../../../ports.ts";
+import type { Clock, Network } from "../../../ports.ts";
 import type { Prepare } from "../../requests/prepare.ts";
 import type {
   Backend,

@@ -3,7 +3,8 @@
 
 import type { Flaw } from "../../admin/outlook.ts";
 import { plainReason } from "../../../base/errors.ts";
-import type { Clock, Disk, Millis } from "../../../ports.ts";
+import type { Millis } from "../../../base/time.ts";
+import type { Clock, Disk } from "../../../ports.ts";
 import type { DataDirs } from "../../store/data_dirs.ts";
 import { join } from "../../store/names.ts";
 import type { Result, Test } from "./routine.ts";

@@ -1,8 +1,9 @@
 // Asks whether a start would give this tree again, and which lost histories the folders have. The
 // store does the work (store/file_keeper.ts, lost_histories.ts); this file decides when.
 
+import type { Millis } from "../../../base/time.ts";
 import type { Flaw } from "../../admin/outlook.ts";
-import type { Clock, Millis } from "../../../ports.ts";
+import type { Clock } from "../../../ports.ts";
 import type { Store } from "../../store/store.ts";
 import { EVERY, type Result, type Test } from "./routine.ts";
 

@@ -1,7 +1,7 @@
 // Decides whether a call to the disk hangs. It counts only the time in which this process ran: after
 // a pause of the process, the end of the call may be the next event.
 
-import type { Millis } from "../../../ports.ts";
+import type { Millis } from "../../../base/time.ts";
 
 /** How often {@link Hang.look} is called. */
 export const LOOK_EVERY: Millis = 500;

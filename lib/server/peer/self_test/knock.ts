@@ -7,11 +7,12 @@
 
 import { concat } from "@std/bytes";
 import { type Outlook, outlookIn } from "../../admin/outlook.ts";
-import { addressText } from "../../../base/address.ts";
+import { type Address, addressText } from "../../../base/address.ts";
 import type { CertificateLife } from "../../../base/certificate_life.ts";
 import { Fault } from "../../../base/errors.ts";
+import type { Millis } from "../../../base/time.ts";
 import { Output } from "../../../codec/bytes/output.ts";
-import type { Address, Clock, Closable, Link, Millis, Network } from "../../../ports.ts";
+import type { Clock, Closable, Link, Network } from "../../../ports.ts";
 import { clientPortsIn } from "../../../codec/wire/client_ports.ts";
 import { CONSULTING_SID, NAMELESS_SID, writeInitialMessage } from "../../../codec/wire/election.ts";
 import { ByteQueue } from "../../../codec/wire/frames.ts";

@@ -1,8 +1,9 @@
 // One test that is repeated for as long as the server runs. It decides when the test runs, and when a
 // failure counts: one lost packet or one stall of this process must not raise an alarm.
 
+import type { Millis } from "../../../base/time.ts";
 import type { Flaw } from "../../admin/outlook.ts";
-import type { Clock, Closable, Millis } from "../../../ports.ts";
+import type { Clock, Closable } from "../../../ports.ts";
 
 export const EVERY: Millis = 10_000;
 /** A flaw counts when this many runs in a row have found it. */

@@ -5,15 +5,9 @@
 import { certificateFlaw, type Flaw, flawText, type Outlook } from "../../admin/outlook.ts";
 import { Fault } from "../../../base/errors.ts";
 import type { Sid } from "../../../base/ids.ts";
-import type {
-  CertificateEnd,
-  Certificates,
-  Clock,
-  Disk,
-  Done,
-  Millis,
-  Trace,
-} from "../../../ports.ts";
+import type { Millis } from "../../../base/time.ts";
+import type { Trace } from "../../../base/trace.ts";
+import type { CertificateEnd, Certificates, Clock, Disk, Done } from "../../../ports.ts";
 import type { Store } from "../../store/store.ts";
 import type { LateLoop } from "../operators/late_loop.ts";
 import { DiskTest } from "./disk.ts";

@@ -4,8 +4,9 @@
 
 import type { Sid } from "../../../base/ids.ts";
 import { Rarely } from "../../../base/rarely.ts";
+import type { Millis } from "../../../base/time.ts";
 import type { Config, Membership } from "../../config/config.ts";
-import type { Closable, Millis } from "../../../ports.ts";
+import type { Closable } from "../../../ports.ts";
 import { electionAddresses } from "../settings.ts";
 import { knockAtAny, knockAtElectionPort, type KnockPorts } from "./knock.ts";
 

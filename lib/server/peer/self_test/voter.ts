@@ -1,10 +1,12 @@
 // Keeps testing the way to one other voter, and remembers what that voter has told.
 
 import { certificateFlaw, type Flaw, type Outlook } from "../../admin/outlook.ts";
+import type { Address } from "../../../base/address.ts";
 import type { CertificateLife } from "../../../base/certificate_life.ts";
 import { plainReason } from "../../../base/errors.ts";
 import type { Sid } from "../../../base/ids.ts";
-import type { Address, Clock, Instant, Millis } from "../../../ports.ts";
+import type { Instant, Millis } from "../../../base/time.ts";
+import type { Clock } from "../../../ports.ts";
 import { knockAtAny, knockAtElectionPort, knockAtQuorumPort, type KnockPorts } from "./knock.ts";
 import { EVERY, Routine, type Test } from "./routine.ts";
 

@@ -7,7 +7,7 @@ import { assert } from "../../../base/assert.ts";
 import { Deque } from "../../../base/deque.ts";
 import { type Fault, isFault } from "../../../base/errors.ts";
 import type { Zxid } from "../../../base/ids.ts";
-import type { Trace } from "../../../ports.ts";
+import type { Trace } from "../../../base/trace.ts";
 import { copyTxn, type Txn } from "../../../codec/txn/txn.ts";
 import type { Ask } from "../asking.ts";
 import type { DataDirs } from "../data_dirs.ts";

@@ -6,7 +6,7 @@
 // debt stops the waiting, so clients that write at other times lose almost nothing.
 
 import type { SessionId } from "../../../base/ids.ts";
-import type { Millis } from "../../../ports.ts";
+import type { Millis } from "../../../base/time.ts";
 import { OpCode } from "../../../codec/txn/opcodes.ts";
 import type { Txn } from "../../../codec/txn/txn.ts";
 

@@ -8,7 +8,8 @@
 import { assert } from "../../../base/assert.ts";
 import type { Fault } from "../../../base/errors.ts";
 import { hex, type Zxid } from "../../../base/ids.ts";
-import type { Done, Millis } from "../../../ports.ts";
+import type { Millis } from "../../../base/time.ts";
+import type { Done } from "../../../ports.ts";
 import type { Txn } from "../../../codec/txn/txn.ts";
 import { Gathering } from "./gathering.ts";
 import type { StoreOptions, StorePorts } from "../options.ts";

@@ -8,7 +8,7 @@
 
 import { Fault } from "../../../base/errors.ts";
 import { counterOf, epochOf, hex, type Zxid } from "../../../base/ids.ts";
-import type { Trace } from "../../../ports.ts";
+import type { Trace } from "../../../base/trace.ts";
 import type { ReadingDisk } from "../reading_disk.ts";
 import { type LogEnd, LogReader, type LogRecord } from "./reader.ts";
 import type { DataFile } from "../names.ts";

@@ -5,7 +5,8 @@
 // slice is after a flush of the log: the replies have left, and the next requests have not arrived.
 
 import type { Zxid } from "../../../base/ids.ts";
-import type { Clock, Millis } from "../../../ports.ts";
+import type { Millis } from "../../../base/time.ts";
+import type { Clock } from "../../../ports.ts";
 
 /** Unpacked bytes of a slice. They take less than a millisecond, and a little more when packed. */
 export const SLICE = 1 << 16;

@@ -4,7 +4,7 @@
 import { assert } from "../../../base/assert.ts";
 import { Fault, isFault } from "../../../base/errors.ts";
 import { hex, type Zxid } from "../../../base/ids.ts";
-import type { Millis } from "../../../ports.ts";
+import type { Millis } from "../../../base/time.ts";
 import type { Tree } from "../../tree/tree.ts";
 import type { StoreOptions, StorePorts } from "../options.ts";
 import { SnapshotPace } from "./pace.ts";

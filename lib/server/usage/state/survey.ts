@@ -3,7 +3,7 @@
 // nor on its depth.
 
 import { hex, type SessionId } from "../../../base/ids.ts";
-import type { Instant, Millis } from "../../../ports.ts";
+import type { Instant, Millis } from "../../../base/time.ts";
 import type { DumpListener } from "../../tree/node_store.ts";
 import { At, ROOT } from "../../tree/nodes.ts";
 import type { Tree, Znode } from "../../tree/tree.ts";

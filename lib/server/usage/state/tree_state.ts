@@ -3,7 +3,7 @@
 // time. The share is counted in work and not by the clock, so that a seed repeats its order.
 
 import type { Zxid } from "../../../base/ids.ts";
-import type { Instant, Millis } from "../../../ports.ts";
+import type { Instant, Millis } from "../../../base/time.ts";
 import type { Tree, Znode } from "../../tree/tree.ts";
 import type { Txn } from "../../../codec/txn/txn.ts";
 import { countersOf } from "./counters.ts";

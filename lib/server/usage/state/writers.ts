@@ -3,7 +3,7 @@
 // loses it to the next znode that needs it.
 
 import { hex } from "../../../base/ids.ts";
-import type { Millis } from "../../../ports.ts";
+import type { Millis } from "../../../base/time.ts";
 import type { TxnHeader } from "../../../codec/records/txn.ts";
 import type { Tree, Znode } from "../../tree/tree.ts";
 import type { Txn, TxnBody } from "../../../codec/txn/txn.ts";

@@ -3,7 +3,7 @@
 // It only listens to the notifications that the election and silence.ts cause anyway.
 
 import type { Sid } from "../../../base/ids.ts";
-import type { Millis } from "../../../ports.ts";
+import type { Millis } from "../../../base/time.ts";
 import type { Notification } from "../../../codec/records/election.ts";
 import { ServerState, type Vote } from "./election.ts";
 

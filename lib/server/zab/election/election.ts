@@ -14,7 +14,7 @@
 import { assert, unreachable } from "../../../base/assert.ts";
 import { earlier } from "../../../base/earlier.ts";
 import type { Epoch, Sid, Zxid } from "../../../base/ids.ts";
-import type { Instant, Millis } from "../../../ports.ts";
+import type { Instant, Millis } from "../../../base/time.ts";
 import type { Notification } from "../../../codec/records/election.ts";
 import { type History, isAhead, UNTRUSTED_ZXID } from "../leader/discovery.ts";
 import { type MayStandAlone, ORACLE_VOTERS_MAX } from "../quorums.ts";

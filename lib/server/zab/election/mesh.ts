@@ -8,9 +8,10 @@
 // Must agree with Java's QuorumCnxManager. In addition, we redial with an increasing delay, and
 // close a link on which a question was not answered; Java waits until TCP notices.
 
+import type { Address } from "../../../base/address.ts";
 import { unreachable } from "../../../base/assert.ts";
 import type { Sid } from "../../../base/ids.ts";
-import type { Address, Instant, Millis } from "../../../ports.ts";
+import type { Instant, Millis } from "../../../base/time.ts";
 import type { Notification } from "../../../codec/records/election.ts";
 
 export type LinkId = number;

@@ -3,7 +3,7 @@
 // election.ts writes the questions, and peer/silence_watch.ts runs this machine.
 
 import type { Epoch, Sid } from "../../../base/ids.ts";
-import type { Instant, Millis } from "../../../ports.ts";
+import type { Instant, Millis } from "../../../base/time.ts";
 import type { Notification } from "../../../codec/records/election.ts";
 import { type Electorate, ServerState } from "./election.ts";
 

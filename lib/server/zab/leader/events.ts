@@ -8,7 +8,7 @@
 // Must agree with quorum.md 4 to 7 and with Java's Leader and LearnerHandler.
 
 import type { Epoch, SessionId, Sid, Zxid } from "../../../base/ids.ts";
-import type { Millis } from "../../../ports.ts";
+import type { Millis } from "../../../base/time.ts";
 import type { Id } from "../../../codec/records/data.ts";
 import type { QuorumPacket, SessionTouch } from "../../../codec/records/quorum.ts";
 import type { Txn } from "../../../codec/txn/txn.ts";

@@ -10,7 +10,7 @@ import { assert } from "../../../base/assert.ts";
 import { earlier } from "../../../base/earlier.ts";
 import { Fault } from "../../../base/errors.ts";
 import { type Epoch, epochOf, hex, type Sid, type Zxid, zxidOf } from "../../../base/ids.ts";
-import type { Instant, Millis } from "../../../ports.ts";
+import type { Instant, Millis } from "../../../base/time.ts";
 import type { QuorumPacket } from "../../../codec/records/quorum.ts";
 import { saysStoresFirst } from "../../../codec/wire/payloads.ts";
 import { Discovery } from "./discovery.ts";

@@ -7,7 +7,7 @@
 // voter that can follow this leader says so only for a moment.
 
 import type { Epoch, Sid } from "../../../base/ids.ts";
-import type { Millis } from "../../../ports.ts";
+import type { Millis } from "../../../base/time.ts";
 
 interface Outsider {
   epoch: Epoch;

@@ -7,7 +7,7 @@
 import { assert } from "../../../base/assert.ts";
 import { Deque } from "../../../base/deque.ts";
 import type { Sid } from "../../../base/ids.ts";
-import type { Millis } from "../../../ports.ts";
+import type { Millis } from "../../../base/time.ts";
 import { PROBE_SESSION, revalidatedPacket } from "../../../codec/wire/packets.ts";
 import type { LinkId } from "../election/mesh.ts";
 import type { LearnerLink } from "../serving/link.ts";

@@ -6,7 +6,7 @@
 // refused for a while before it is asked again.
 
 import type { Sid, Zxid } from "../../../base/ids.ts";
-import type { Millis } from "../../../ports.ts";
+import type { Millis } from "../../../base/time.ts";
 import { PacketType } from "../../../codec/txn/opcodes.ts";
 import { PACKET_BUFFER_LEAST } from "../../../codec/wire/learner.ts";
 import type { LearnerLink } from "../serving/link.ts";

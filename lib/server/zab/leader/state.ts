@@ -3,7 +3,7 @@
 
 import { isFault } from "../../../base/errors.ts";
 import type { Epoch, Sid } from "../../../base/ids.ts";
-import type { Millis } from "../../../ports.ts";
+import type { Millis } from "../../../base/time.ts";
 import type { QuorumPacket } from "../../../codec/records/quorum.ts";
 import type { Txn } from "../../../codec/txn/txn.ts";
 import { informPacket } from "../../../codec/wire/packets.ts";

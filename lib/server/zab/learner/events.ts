@@ -4,7 +4,7 @@
 // Must agree with quorum.md 4 to 7 and with Java's Learner, Follower and Observer.
 
 import type { Epoch, SessionId, Sid, Zxid } from "../../../base/ids.ts";
-import type { Millis } from "../../../ports.ts";
+import type { Millis } from "../../../base/time.ts";
 import type { QuorumPacket } from "../../../codec/records/quorum.ts";
 import type { Txn } from "../../../codec/txn/txn.ts";
 import type { ZxidRun } from "../../../codec/wire/packets.ts";

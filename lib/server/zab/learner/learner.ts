@@ -12,8 +12,8 @@ import { assert, unreachable } from "../../../base/assert.ts";
 import { earlier } from "../../../base/earlier.ts";
 import { Fault, isFault } from "../../../base/errors.ts";
 import { counterOf, type Epoch, epochOf, hex, type Zxid, zxidOf } from "../../../base/ids.ts";
+import type { Instant, Millis } from "../../../base/time.ts";
 import { decodeText, Input } from "../../../codec/bytes/input.ts";
-import type { Instant, Millis } from "../../../ports.ts";
 import {
   type QuorumPacket,
   readActivation,

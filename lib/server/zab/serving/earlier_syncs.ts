@@ -2,7 +2,7 @@
 // sync that has failed does not fail in the same way in each epoch (quorum.md 6.13).
 
 import type { Epoch, Sid } from "../../../base/ids.ts";
-import type { Millis } from "../../../ports.ts";
+import type { Millis } from "../../../base/time.ts";
 
 /** A learner may write to its disk this many times as slowly as it has read from its link. */
 const DISK_SLOWDOWN = 4;

@@ -9,8 +9,8 @@
 import { assert, unreachable } from "../../../base/assert.ts";
 import { Fault } from "../../../base/errors.ts";
 import { type Epoch, hex, minOf, type Sid, type Zxid, zxidOf } from "../../../base/ids.ts";
+import type { Millis } from "../../../base/time.ts";
 import { Input } from "../../../codec/bytes/input.ts";
-import type { Millis } from "../../../ports.ts";
 import { type QuorumPacket, readAckEpoch } from "../../../codec/records/quorum.ts";
 import { packetName, PacketType } from "../../../codec/txn/opcodes.ts";
 import { saysDiskLow, saysMemoryLow } from "../../../codec/wire/payloads.ts";

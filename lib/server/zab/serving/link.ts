@@ -7,7 +7,7 @@
 
 import { Deque } from "../../../base/deque.ts";
 import type { Epoch, Sid, Zxid } from "../../../base/ids.ts";
-import type { Millis } from "../../../ports.ts";
+import type { Millis } from "../../../base/time.ts";
 import { PACKET_BUFFER_LEAST } from "../../../codec/wire/learner.ts";
 import type { Backlog } from "./backlog.ts";
 import type { CatchUpPlan } from "./catch_up.ts";

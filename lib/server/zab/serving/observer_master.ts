@@ -6,7 +6,7 @@
 
 import { Fault } from "../../../base/errors.ts";
 import { counterOf, type Epoch, epochOf, type Sid, type Zxid } from "../../../base/ids.ts";
-import type { Instant, Millis } from "../../../ports.ts";
+import type { Instant, Millis } from "../../../base/time.ts";
 import { PacketType } from "../../../codec/txn/opcodes.ts";
 import type { Txn } from "../../../codec/txn/txn.ts";
 import { Changeover } from "../changeover.ts";

@@ -1,7 +1,7 @@
 // Feeds the account of usage from the client connections of a capture. It counts like a server, so
 // the summary ranks clients and paths as `zkpeer top` does.
 
-import type { Millis } from "../../../ports.ts";
+import type { Millis } from "../../../base/time.ts";
 import { OpCode } from "../../../codec/txn/opcodes.ts";
 import { Account, type Use, WHOLE } from "../../../server/usage/account.ts";
 import { costOf } from "../../../server/usage/counts.ts";

@@ -1,9 +1,8 @@
 // Makes up the packets of TCP connections, as a sniffer would have recorded them, and writes them as
 // a pcap file. Checksums are 0.
 
-import { ipv6Groups } from "../../../base/address.ts";
+import { type Address, ipv6Groups } from "../../../base/address.ts";
 import type { Output } from "../../../codec/bytes/output.ts";
-import type { Address } from "../../../ports.ts";
 import { ACK, FIN, RST, SYN } from "./ip.ts";
 import { NO_BYTES, type Side } from "./piece.ts";
 

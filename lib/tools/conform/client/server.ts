@@ -4,10 +4,12 @@
 import type { Json } from "../../../codec/bytes/json.ts";
 import { Input } from "../../../codec/bytes/input.ts";
 import { Output } from "../../../codec/bytes/output.ts";
+import type { Address } from "../../../base/address.ts";
 import { fromHex } from "../../../base/hex_bytes.ts";
 import { hex } from "../../../base/ids.ts";
 import { Fault, isFault } from "../../../base/errors.ts";
-import type { Address, Clock, Closable, Link, Millis } from "../../../ports.ts";
+import type { Millis } from "../../../base/time.ts";
+import type { Clock, Closable, Link } from "../../../ports.ts";
 import { writeReplyHeader } from "../../../codec/records/client.ts";
 import type { Stat } from "../../../codec/records/data.ts";
 import { OpCode, Xid } from "../../../codec/txn/opcodes.ts";

@@ -1,11 +1,12 @@
 // Carries out one case: starts the server and the client's program, follows the steps, and says what
 // the client did wrong. It also keeps everything that was said, so that a report can show it.
 
-import { addressText } from "../../../base/address.ts";
+import { type Address, addressText } from "../../../base/address.ts";
 import { isFault } from "../../../base/errors.ts";
 import { fromHex } from "../../../base/hex_bytes.ts";
+import type { Millis } from "../../../base/time.ts";
 import { isJsonObject, type Json } from "../../../codec/bytes/json.ts";
-import type { Address, Clock, Millis } from "../../../ports.ts";
+import type { Clock } from "../../../ports.ts";
 import type { Value } from "../case.ts";
 import type { ConnectionPorts } from "../connection.ts";
 import type { Said } from "../conversation.ts";

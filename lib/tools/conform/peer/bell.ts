@@ -1,7 +1,8 @@
 // Waits for things that happen on any of the kit's connections. Whoever changes something rings;
 // everybody who waits looks again.
 
-import type { Clock, Millis } from "../../../ports.ts";
+import type { Millis } from "../../../base/time.ts";
+import type { Clock } from "../../../ports.ts";
 
 export class Bell {
   /** How long the last wait took if it found nothing; else 0. */

@@ -2,7 +2,8 @@
 // keeps those that arrive.
 
 import { isFault } from "../../../base/errors.ts";
-import type { Link, Millis } from "../../../ports.ts";
+import type { Millis } from "../../../base/time.ts";
+import type { Link } from "../../../ports.ts";
 import type { Notification } from "../../../codec/records/election.ts";
 import {
   type NotificationForm,

@@ -2,8 +2,9 @@
 // transactions, and answers what the server forwards for its own clients.
 
 import { type Epoch, epochOf, type Zxid, zxidOf } from "../../../base/ids.ts";
+import type { Millis } from "../../../base/time.ts";
 import { Input } from "../../../codec/bytes/input.ts";
-import type { Clock, Millis } from "../../../ports.ts";
+import type { Clock } from "../../../ports.ts";
 import type { SnapshotNode } from "../../../codec/records/disk.ts";
 import type { QuorumPacket } from "../../../codec/records/quorum.ts";
 import { readRevalidateRequest } from "../../../codec/records/quorum.ts";

@@ -3,8 +3,9 @@
 // only sees the others.
 
 import { isFault } from "../../../base/errors.ts";
+import type { Millis } from "../../../base/time.ts";
 import { Output } from "../../../codec/bytes/output.ts";
-import type { Link, Millis } from "../../../ports.ts";
+import type { Link } from "../../../ports.ts";
 import { type QuorumPacket, writeQuorumPacket } from "../../../codec/records/quorum.ts";
 import { packetName, PacketType } from "../../../codec/txn/opcodes.ts";
 import { PacketReader } from "../../../codec/wire/learner.ts";

@@ -2,10 +2,12 @@
 // votes. It keeps the rule for connections (quorum.md 1.3): of two members, the one with the higher
 // id dials.
 
+import type { Address } from "../../../base/address.ts";
 import { isFault } from "../../../base/errors.ts";
 import type { Sid } from "../../../base/ids.ts";
+import type { Millis } from "../../../base/time.ts";
 import { Output } from "../../../codec/bytes/output.ts";
-import type { Address, Closable, Link, Millis } from "../../../ports.ts";
+import type { Closable, Link } from "../../../ports.ts";
 import type { Notification } from "../../../codec/records/election.ts";
 import {
   GREETING_V1,

@@ -2,11 +2,11 @@
 // ensemble: it looks for a leader, follows the kit or leads it. A role is kept for the next case
 // that needs the same one, so that few elections and few starts are necessary.
 
-import { addressText } from "../../../base/address.ts";
+import { type Address, addressText } from "../../../base/address.ts";
 import { isFault } from "../../../base/errors.ts";
 import { type Epoch, epochOf, hex, parseId, type Sid, type Zxid } from "../../../base/ids.ts";
+import type { Millis } from "../../../base/time.ts";
 import { ZOOKEEPER_VERSION } from "../../../base/version.ts";
-import type { Address, Millis } from "../../../ports.ts";
 import type { Notification } from "../../../codec/records/election.ts";
 import { create, exists, ok } from "../case.ts";
 import { type ConnectionPorts, dial } from "../connection.ts";

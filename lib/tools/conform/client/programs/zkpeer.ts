@@ -2,10 +2,10 @@
 // programs for other clients.
 
 import { Buffer } from "node:buffer";
+import type { Address } from "../../../../base/address.ts";
 import { part, ZkClient, ZkError } from "../../../../client/client.ts";
 import { splitRoot } from "../../../../client/root.ts";
 import type { Json } from "../../../../codec/bytes/json.ts";
-import type { Address } from "../../../../ports.ts";
 import { ErrorCode } from "../../../../codec/txn/opcodes.ts";
 import type { MultiPart } from "../../../../codec/wire/multi.ts";
 import type { ConnectionPorts } from "../../connection.ts";

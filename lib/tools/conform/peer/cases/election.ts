@@ -1,10 +1,9 @@
 // Cases on the election port: who dials whom, which notifications are understood, and who wins. The
 // tested server looks for a leader unless a case says otherwise.
 
-import { addressText } from "../../../../base/address.ts";
+import { type Address, addressText } from "../../../../base/address.ts";
 import { type Sid, zxidOf } from "../../../../base/ids.ts";
 import { Output } from "../../../../codec/bytes/output.ts";
-import type { Address } from "../../../../ports.ts";
 import { GREETING_V1, GREETING_V2, writeInitialMessage } from "../../../../codec/wire/election.ts";
 import type { PeerGroup } from "../case.ts";
 import { check, same } from "../wrong.ts";
