@@ -7,7 +7,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { fileURLToPath } from "node:url";
-import { whole } from "../lib/cli/frame/kinds.ts";
+import { whole } from "../lib/base/text/kinds.ts";
 import { install } from "../tests/support/clients/install.ts";
 import { NATIVE_CLIENT, PURE_CLIENT } from "../tests/support/clients/npm.ts";
 import { inTurn, type Side } from "./support/contest.ts";

@@ -149,7 +149,7 @@ describe("the rules", () => {
     ["lib/cli/sim.ts", 'import { b } from "./frame/b.ts";', null],
     [
       "lib/tools/web/browser/report/a.ts",
-      'import { b } from "../../../../cli/frame/options.ts";',
+      'import { b } from "../../../capture/output/filter_options.ts";',
       null,
     ],
     [

@@ -5,7 +5,7 @@ import { spawnSync } from "node:child_process";
 import { existsSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
-import type { Options, Values } from "../../lib/cli/frame/options.ts";
+import type { Options, Values } from "../../lib/base/text/options.ts";
 import { type Launch, ownRuntime } from "../../tests/support/servers/zkpeer.ts";
 import { compiled } from "./compiled.ts";
 import { refuse, wordsOf } from "./options.ts";

@@ -9,7 +9,7 @@ import {
   parse,
   Refusal,
   type Syntax,
-} from "../../lib/cli/frame/options.ts";
+} from "../../lib/base/text/options.ts";
 import { columns } from "../../lib/base/text/table.ts";
 
 export function optionsOf<const O extends Options>(bench: Syntax<O>): Given<O> {

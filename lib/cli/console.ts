@@ -9,7 +9,7 @@ import { listenFault } from "../host/system_errors.ts";
 import { readable } from "../base/text/safe.ts";
 import { chartLibrary } from "../host/wiring/chart_library.ts";
 import { command, Refusal } from "./frame/command.ts";
-import { PORT } from "./frame/kinds.ts";
+import { PORT } from "../base/text/kinds.ts";
 import { ENSEMBLE_OPTIONS, ENSEMBLE_WORD, ensembleOf } from "./frame/target.ts";
 
 const HOST = "127.0.0.1";

@@ -15,8 +15,8 @@ import { validatePath } from "../server/tree/paths.ts";
 import { SESSION_OPTIONS, sessionTarget } from "./frame/client_config.ts";
 import { command, Refusal } from "./frame/command.ts";
 import type { CliIo } from "./frame/io.ts";
-import { DURATION } from "./frame/kinds.ts";
-import type { Options, Values } from "./frame/options.ts";
+import { DURATION } from "../base/text/kinds.ts";
+import type { Options, Values } from "../base/text/options.ts";
 
 /** Numbers of sysexits.h, which few commands use themselves. */
 const Exit = { unavailable: 69, busy: 75, lost: 76 } as const;

@@ -13,7 +13,7 @@ import { shrink, tryRun } from "../sim/shrink.ts";
 import { parseDuration } from "../base/text/amounts.ts";
 import { command, Refusal } from "./frame/command.ts";
 import type { CliIo } from "./frame/io.ts";
-import { kind, oneOf, whole } from "./frame/kinds.ts";
+import { kind, oneOf, whole } from "../base/text/kinds.ts";
 
 /** Maximum number of runs to find a smaller one that fails. */
 const SHRINK_TRIES = 200;

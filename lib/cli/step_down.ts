@@ -10,7 +10,7 @@ import { askToStepDown, nextLeader } from "../tools/remote/step_down.ts";
 import { USUAL_PORTS } from "../tools/remote/target.ts";
 import { readable } from "../base/text/safe.ts";
 import { command, Refusal } from "./frame/command.ts";
-import { PORT, SID } from "./frame/kinds.ts";
+import { PORT, SID } from "../base/text/kinds.ts";
 import { ENSEMBLE_OPTIONS, ENSEMBLE_WORD, ensembleOf } from "./frame/target.ts";
 
 /** A Java member with a large tree needs some time until it leads. */

@@ -7,9 +7,9 @@ import { exitWithin } from "../host/system/process.ts";
 import { startEnsemble, startServer } from "../testbed/embed.ts";
 import { command, Refusal } from "./frame/command.ts";
 import type { CliIo } from "./frame/io.ts";
-import { PORT, SETTING, whole } from "./frame/kinds.ts";
+import { PORT, SETTING, whole } from "../base/text/kinds.ts";
 import { Log } from "./frame/log.ts";
-import type { Options } from "./frame/options.ts";
+import type { Options } from "../base/text/options.ts";
 
 const MEMBERS_MAX = 9;
 /** How long clients have to close their connections, in milliseconds. */

@@ -19,7 +19,7 @@ import type { Frame } from "../server/usage/screen.ts";
 import { OLD_SECONDS } from "../server/usage/state/members.ts";
 import { command } from "./frame/command.ts";
 import type { CliIo } from "./frame/io.ts";
-import { timeUpTo, whole } from "./frame/kinds.ts";
+import { timeUpTo, whole } from "../base/text/kinds.ts";
 import { TableScreen } from "./frame/table_screen.ts";
 import { ENSEMBLE_OPTIONS, ENSEMBLE_WORD, ensembleOf } from "./frame/target.ts";
 

@@ -22,7 +22,7 @@ import { decode, DecodeSession } from "../../lib/cli/decode/decode.ts";
 import type { CliIo } from "../../lib/cli/frame/io.ts";
 import { Tap, tap } from "../../lib/cli/decode/tap.ts";
 import { TapPackets } from "../../lib/cli/decode/tap_packets.ts";
-import { parse } from "../../lib/cli/frame/options.ts";
+import { parse } from "../../lib/base/text/options.ts";
 import { escaped } from "../../lib/tools/web/page.ts";
 import { b32, Conversation, HELLO, pcapFile, pcapngFile, put, WELCOME } from "./capture_build.ts";
 import { decodeAll } from "./capture_damage.ts";

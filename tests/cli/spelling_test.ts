@@ -8,7 +8,7 @@ import { join } from "node:path";
 import { describe, it } from "node:test";
 import { fileURLToPath } from "node:url";
 import { parseTarget } from "../../lib/cli/frame/moment.ts";
-import { parse, valueName } from "../../lib/cli/frame/options.ts";
+import { parse, valueName } from "../../lib/base/text/options.ts";
 import { COMMANDS } from "../../lib/cli/main.ts";
 import { sourceOf } from "../../lib/cli/observe/plan.ts";
 import { connect, startEnsemble, startServer } from "../../mod.ts";

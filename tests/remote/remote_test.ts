@@ -8,7 +8,7 @@ import { describe, it } from "node:test";
 import { servingFacts } from "../../lib/server/admin/facts.ts";
 import { metricText } from "../../lib/server/admin/metrics.ts";
 import { type Address, addressText } from "../../lib/base/address.ts";
-import { parse } from "../../lib/cli/frame/options.ts";
+import { parse } from "../../lib/base/text/options.ts";
 import { TARGET_OPTIONS, targetOf } from "../../lib/cli/frame/target.ts";
 import type { Link } from "../../lib/ports.ts";
 import { factsOf, readFacts } from "../../lib/tools/remote/facts.ts";

@@ -123,9 +123,8 @@ export const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
 const DRIVERS =
   /^lib\/(server\/peer\/(?!settings)[\w/]+|server\/admin\/exchange|client\/(client|connection|session_link|async\/alarms))\.ts$/;
 
-/** The script of the report runs the command's filter. Nothing imports that script. */
-const FILTER_OF_DECODE =
-  /^lib\/(tools\/capture\/output\/criteria|cli\/decode\/filter_options|cli\/frame\/options)\.ts$/;
+/** The script of the report runs the decoder's filter. The decoder does not import that script. */
+const FILTER_OF_DECODE = /^lib\/tools\/capture\/output\/(criteria|filter_options)\.ts$/;
 
 /** Packages, and the places that may use them. */
 const PACKAGES: readonly [specifier: RegExp, allowed: RegExp, where: string][] = [
@@ -317,7 +316,7 @@ export function floorFindings(graph: ReadonlyMap<string, readonly string[]>): Fi
 // ---- bans -----------------------------------------------------------------------------------
 
 const SHELL =
-  /^(lib\/(tools\/web\/browser|host|cli)|tests|jute|bench)\/|^lib\/testbed\/folder\.ts$/;
+  /^(lib\/(tools\/web\/browser|host|cli)|tests|jute|bench)\/|^lib\/(testbed\/folder|tools\/capture\/output\/filter_options)\.ts$/;
 const PROMISES =
   /^(lib\/(tools\/(web\/browser|conform|remote|undo|console|observe)|host|cli|testbed)|tests|jute|bench)\/|^lib\/client\/(?!session)|^lib\/tools\/capture\/(iterate|packets\/compressed)/;
 

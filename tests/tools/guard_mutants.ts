@@ -14,7 +14,7 @@ export const GUARD_MUTANTS = rows<string>(
   ["other users can read new files", "host/disk/modes.ts", "0o660", "0o666", "cli/file_modes"],
   [
     "a bare port listens on all addresses",
-    "cli/frame/kinds.ts",
+    "base/text/kinds.ts",
     "`127.0.0.1:${text}`",
     "`0.0.0.0:${text}`",
     "cli/listeners",

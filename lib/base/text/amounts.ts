@@ -1,6 +1,8 @@
-// Durations, sizes and ranges of zxids, as people type them. Each parser returns null for other text.
+// Durations, times, sizes and ranges of zxids, as people type them. A parser returns null for other
+// text.
 
 import { parseId, type Zxid } from "../ids.ts";
+import type { Millis } from "../time.ts";
 
 const MILLIS = { ns: 1e-6, us: 1e-3, "µs": 1e-3, ms: 1, s: 1e3, m: 6e4, h: 36e5, d: 864e5 };
 const BYTES = { K: 2 ** 10, M: 2 ** 20, G: 2 ** 30, T: 2 ** 40 };
@@ -45,4 +47,18 @@ export function parseZxidRange(text: string): ZxidRange | null {
   if (more.length > 0 || first + last === "") return null;
   if ((first !== "" && from === null) || (last !== "" && to === null)) return null;
   return from !== null && to !== null && from > to ? null : { from, to };
+}
+
+/** `10 minutes ago`, `1 hour ago` or `90s ago`. */
+export function parseAgo(text: string, now: Millis): number | null {
+  const match = /^([\d.]+) ?([smhd]|(?:sec|second|min|minute|hour|day)s?) ago$/.exec(text);
+  const millis = match && parseDuration(match[1] + match[2][0]);
+  return millis === null || millis > now ? null : now - Math.round(millis);
+}
+
+/** `zone` is Z, UTC, or an offset such as +02:00. */
+export function offsetMinutes(zone: string): number {
+  if (zone === "Z" || zone === "UTC") return 0;
+  const minutes = Number(zone.slice(1, 3)) * 60 + Number(zone.slice(-2));
+  return zone.startsWith("-") ? -minutes : minutes;
 }

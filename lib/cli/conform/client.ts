@@ -21,7 +21,7 @@ import { columns } from "../../base/text/table.ts";
 import { runSuite } from "../../host/wiring/conform_files.ts";
 import { hostRemote } from "../../host/wiring/connect.ts";
 import { command, Refusal } from "../frame/command.ts";
-import { oneOf } from "../frame/kinds.ts";
+import { oneOf } from "../../base/text/kinds.ts";
 import { built, processOf } from "./client_program.ts";
 import {
   judgeOptions,

@@ -6,7 +6,7 @@ import { choose } from "../../tools/conform/groups.ts";
 import { NEEDS } from "../../tools/conform/run.ts";
 import { columns } from "../../base/text/table.ts";
 import { command, Refusal } from "../frame/command.ts";
-import { read } from "../frame/options.ts";
+import { read } from "../../base/text/options.ts";
 import { SERVER } from "./options.ts";
 import { SERVER_OPTIONS, testServer } from "./server.ts";
 

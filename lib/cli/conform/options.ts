@@ -10,8 +10,8 @@ import { USUAL_PORTS } from "../../tools/remote/target.ts";
 import { PAINTED } from "../../base/text/palette.ts";
 import { coloursFor } from "../frame/colour.ts";
 import type { CliIo } from "../frame/io.ts";
-import { address, kind, timeUpTo, whole } from "../frame/kinds.ts";
-import { type Options, Refusal, type Values } from "../frame/options.ts";
+import { address, kind, timeUpTo, whole } from "../../base/text/kinds.ts";
+import { type Options, Refusal, type Values } from "../../base/text/options.ts";
 import type { Progress } from "./progress.ts";
 
 const WAIT_MAX_SECONDS = 3600;

@@ -9,7 +9,7 @@ import { PATIENCE_SECONDS, releaseOf } from "../../tools/conform/run.ts";
 import { runSuite } from "../../host/wiring/conform_files.ts";
 import { hostRemote } from "../../host/wiring/connect.ts";
 import { command, Refusal } from "../frame/command.ts";
-import { read } from "../frame/options.ts";
+import { read } from "../../base/text/options.ts";
 import {
   isUnreached,
   judgeOptions,

@@ -6,8 +6,8 @@ import { ZOOKEEPER_VERSION } from "../../base/version.ts";
 import { choose } from "../../tools/conform/groups.ts";
 import { PATIENCE_SECONDS } from "../../tools/conform/run.ts";
 import { conformServer } from "../../host/wiring/conform.ts";
-import { LOGIN } from "../frame/kinds.ts";
-import { type Options, Refusal, type Values } from "../frame/options.ts";
+import { LOGIN } from "../../base/text/kinds.ts";
+import { type Options, Refusal, type Values } from "../../base/text/options.ts";
 import {
   isUnreached,
   judgeOptions,

@@ -22,7 +22,7 @@ import { finished, sourceAt } from "../../host/wiring/saved_state.ts";
 import { followingRenames, whileWritten } from "../../host/wiring/while_written.ts";
 import type { CliIo } from "../frame/io.ts";
 import { pointText, timeText } from "../frame/moment.ts";
-import { Refusal } from "../frame/options.ts";
+import { Refusal } from "../../base/text/options.ts";
 import { hasHistories } from "./states.ts";
 
 const RUNS_OF_A_GAP_MAX = 3;

@@ -22,7 +22,7 @@ import { decodeTxn } from "../../codec/txn/txn.ts";
 import { refuseJavaServerIn } from "../../host/wiring/java_servers.ts";
 import { command, Refusal } from "../frame/command.ts";
 import type { CliIo } from "../frame/io.ts";
-import { ID } from "../frame/kinds.ts";
+import { ID } from "../../base/text/kinds.ts";
 import { txnText } from "../frame/show.ts";
 
 const CHECKSUM_SIZE = 8;

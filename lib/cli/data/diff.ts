@@ -26,7 +26,7 @@ import { command, Refusal } from "../frame/command.ts";
 import type { CliIo } from "../frame/io.ts";
 import { warnOfLosses } from "../frame/losses.ts";
 import { MOMENT, MOMENT_BEFORE, pointText } from "../frame/moment.ts";
-import type { Values } from "../frame/options.ts";
+import type { Values } from "../../base/text/options.ts";
 import { SOURCE_OPTIONS } from "../frame/saved_state.ts";
 import { aclJson, aclText, dataJson, dataText, SHOW_SECRETS } from "../frame/show.ts";
 import { ACCESS_OPTIONS, remoteWithFlags, targetNamed } from "../frame/target.ts";

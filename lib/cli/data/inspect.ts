@@ -20,7 +20,7 @@ import { readSnapshotSteps, type SnapshotTail } from "../../server/store/snapsho
 import { decodeTxn, type Txn } from "../../codec/txn/txn.ts";
 import { followingRenames } from "../../host/wiring/while_written.ts";
 import { command, Refusal } from "../frame/command.ts";
-import { ID, ZXID_RANGE } from "../frame/kinds.ts";
+import { ID, ZXID_RANGE } from "../../base/text/kinds.ts";
 import { SOURCE_OPTIONS, warningsTo } from "../frame/saved_state.ts";
 import { inspectData } from "./inspect_data.ts";
 import { adviceFor, kindOfFile } from "../frame/file_kinds.ts";

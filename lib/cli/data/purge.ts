@@ -7,7 +7,7 @@ import { planPurgeBefore, readableSnapshots, SNAPSHOTS_MIN } from "../../server/
 import { sizeText } from "../../base/text/amounts.ts";
 import { readable } from "../../base/text/safe.ts";
 import { command, Refusal } from "../frame/command.ts";
-import { whole } from "../frame/kinds.ts";
+import { whole } from "../../base/text/kinds.ts";
 import { SOURCE_OPTIONS, warningsTo } from "../frame/saved_state.ts";
 import { requireLogs, serverFolders } from "./server_folders.ts";
 

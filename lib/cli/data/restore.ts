@@ -18,7 +18,7 @@ import { command, Refusal } from "../frame/command.ts";
 import type { CliIo } from "../frame/io.ts";
 import { SOURCE_OPTIONS, warningsTo } from "../frame/saved_state.ts";
 import { warnOfLosses } from "../frame/losses.ts";
-import { kind } from "../frame/kinds.ts";
+import { kind } from "../../base/text/kinds.ts";
 import { MOMENT, MOMENT_BEFORE, timeText } from "../frame/moment.ts";
 import { showAccident } from "./accident.ts";
 import { withProgress } from "../frame/progress.ts";

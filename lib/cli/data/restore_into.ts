@@ -27,7 +27,7 @@ import { isReserved, type Saved, subtreeOf } from "../../tools/undo/saved.ts";
 import { type Outcome, undo } from "../../tools/undo/undo.ts";
 import { differenceLines, leftOut, planLines } from "../../tools/undo/words.ts";
 import type { CliIo } from "../frame/io.ts";
-import { type Options, Refusal, type Values } from "../frame/options.ts";
+import { type Options, Refusal, type Values } from "../../base/text/options.ts";
 import { ACCESS_OPTIONS, remoteWithFlags, targetNamed } from "../frame/target.ts";
 import { ownPassword } from "../frame/own_password.ts";
 import { type Doubt, doubtAbout, fromLogs } from "./accident.ts";

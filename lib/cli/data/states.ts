@@ -8,7 +8,7 @@ import { readable } from "../../base/text/safe.ts";
 import { validatePath } from "../../server/tree/paths.ts";
 import { readState } from "../../host/wiring/saved_state.ts";
 import type { CliIo } from "../frame/io.ts";
-import { kind } from "../frame/kinds.ts";
+import { kind } from "../../base/text/kinds.ts";
 import { pointText, timeText } from "../frame/moment.ts";
 import { warningsTo } from "../frame/saved_state.ts";
 import { txnSummary } from "../frame/show.ts";

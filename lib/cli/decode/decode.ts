@@ -17,7 +17,7 @@ import { ProgressLine } from "../frame/progress.ts";
 import { sizeOf } from "./files.ts";
 import { type CaptureFile, inTimeOrder, Merge } from "./merge.ts";
 import { coloursFor } from "../frame/colour.ts";
-import { criteriaOf, unknownOp } from "./filter_options.ts";
+import { criteriaOf, unknownOp } from "../../tools/capture/output/filter_options.ts";
 import { formatOf, OUTPUT_OPTIONS, type OutputOptions } from "./options.ts";
 import type { CliIo } from "../frame/io.ts";
 

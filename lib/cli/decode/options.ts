@@ -2,9 +2,9 @@
 
 import { FORMATS } from "../../tools/capture/output/formats.ts";
 import { KNOWN_PROTOCOLS } from "../../tools/capture/protocols/recognise.ts";
-import { kind, oneOf, oneOfText, PORT, whole } from "../frame/kinds.ts";
-import { type Options, read, type Values } from "../frame/options.ts";
-import { FILTER_OPTIONS } from "./filter_options.ts";
+import { kind, oneOf, oneOfText, PORT, whole } from "../../base/text/kinds.ts";
+import { type Options, read, type Values } from "../../base/text/options.ts";
+import { FILTER_OPTIONS } from "../../tools/capture/output/filter_options.ts";
 
 /** Protocols that have a port of their own. */
 const PORT_NAMES = KNOWN_PROTOCOLS.filter(({ port }) => port !== undefined).map(({ name }) => name);

@@ -21,8 +21,8 @@ import {
   unusable,
 } from "../../host/launch/members.ts";
 import { command, Refusal } from "../frame/command.ts";
-import { matching, SETTING, whole } from "../frame/kinds.ts";
-import type { Options } from "../frame/options.ts";
+import { matching, SETTING, whole } from "../../base/text/kinds.ts";
+import type { Options } from "../../base/text/options.ts";
 import { changeText, type MemberStatus, statusOf, statusTable } from "./status.ts";
 import type { CliIo } from "../frame/io.ts";
 

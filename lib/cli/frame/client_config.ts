@@ -10,8 +10,8 @@ import { readable } from "../../base/text/safe.ts";
 import { hostRemote } from "../../host/wiring/connect.ts";
 import type { CliIo } from "./io.ts";
 import { propertiesOf, type Property, tlsOf } from "./java_client.ts";
-import { type Kind, kind } from "./kinds.ts";
-import type { Options, Values } from "./options.ts";
+import { type Kind, kind } from "../../base/text/kinds.ts";
+import type { Options, Values } from "../../base/text/options.ts";
 import { ACCESS_OPTIONS, loginsOf, TARGET_OPTIONS, targetNamed, transportOf } from "./target.ts";
 
 /** zkCli takes a plain number of milliseconds. A small one was probably meant as seconds. */

@@ -4,7 +4,14 @@
 import { ExitCode } from "../../base/errors.ts";
 import { helpText } from "./help.ts";
 import type { CliIo } from "./io.ts";
-import { fullName, type Options, parse, Refusal, type Syntax, type Values } from "./options.ts";
+import {
+  fullName,
+  type Options,
+  parse,
+  Refusal,
+  type Syntax,
+  type Values,
+} from "../../base/text/options.ts";
 
 export { Refusal };
 

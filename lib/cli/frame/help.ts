@@ -1,7 +1,7 @@
 // The text of `--help`, made from the syntax of a command.
 
 import { columns, wrapped } from "../../base/text/table.ts";
-import { type Syntax, usage, valueName, withHelp } from "./options.ts";
+import { type Syntax, usage, valueName, withHelp } from "../../base/text/options.ts";
 
 /** Help fits a terminal of this width. */
 const HELP_COLUMNS = 80;

@@ -11,8 +11,8 @@ import type { Login } from "../../tools/remote/remote.ts";
 import type { ClientTls } from "../../host/wiring/connect.ts";
 import { readLatin1 } from "./config_files.ts";
 import type { CliIo } from "./io.ts";
-import { oneOf } from "./kinds.ts";
-import { read } from "./options.ts";
+import { oneOf } from "../../base/text/kinds.ts";
+import { read } from "../../base/text/options.ts";
 
 /** In the order in which zkCli.sh gives them to Java. The last flag counts. */
 const VARIABLES = ["JAVA_TOOL_OPTIONS", "CLIENT_JVMFLAGS", "JVMFLAGS"];

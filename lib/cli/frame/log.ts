@@ -1,15 +1,17 @@
 // Log lines on standard error, made from the records of the port Trace. The text form resembles
 // Java's sample configuration, so that alerts on text fragments and `[myid:N]` keep working
-// (operations.md
-// 6.2). The JSON form has one object per line.
+// (operations.md 6.2). The JSON form has one object per line.
 
 import { toHex } from "../../base/hex_bytes.ts";
 import type { Level, Trace } from "../../base/trace.ts";
-import { LEVELS, type LogLevels } from "../../server/config/log_levels.ts";
+import { LEVELS, type LogLevels, parseLevels } from "../../server/config/log_levels.ts";
+import { kind } from "../../base/text/kinds.ts";
 import type { Palette } from "../../base/text/palette.ts";
 import { javaTime } from "../../host/wiring/log_time.ts";
 import { coloursFor } from "./colour.ts";
 import type { CliIo, Writer } from "./io.ts";
+
+export const LOG_LEVELS = kind("LEVELS", "LEVEL or LEVEL,AREA=LEVEL", parseLevels);
 import { readable, readableJson } from "../../base/text/safe.ts";
 
 export type LogFormat = "text" | "json";

@@ -3,8 +3,8 @@
 import type { Point, Target } from "../../tools/backup/contents.ts";
 import { hex, parseId } from "../../base/ids.ts";
 import type { Millis } from "../../base/time.ts";
-import { parseDuration } from "../../base/text/amounts.ts";
-import { kind } from "./kinds.ts";
+import { offsetMinutes, parseAgo } from "../../base/text/amounts.ts";
+import { kind } from "../../base/text/kinds.ts";
 
 export const MOMENT = kind(
   "TIME|ZXID",
@@ -40,15 +40,8 @@ export function parseTarget(text: string, now: Date): Target | null {
   if (text === "latest") return { kind: "latest" };
   const zxid = parseId(text);
   if (zxid !== null) return zxid < 0n ? null : { kind: "zxid", zxid };
-  const time = parseAgo(text, now) ?? parseTime(text, now);
+  const time = parseAgo(text, now.getTime()) ?? parseTime(text, now);
   return time === null ? null : { kind: "time", time };
-}
-
-/** `10 minutes ago`, `1 hour ago` or `90s ago`. */
-export function parseAgo(text: string, now: Date): number | null {
-  const match = /^([\d.]+) ?([smhd]|(?:sec|second|min|minute|hour|day)s?) ago$/.exec(text);
-  const millis = match && parseDuration(match[1] + match[2][0]);
-  return millis === null || millis > now.getTime() ? null : now.getTime() - Math.round(millis);
 }
 
 function parseTime(text: string, now: Date): number | null {
@@ -84,10 +77,3 @@ const datePartsUtc = (date: Date): number[] => [
   date.getUTCMonth(),
   date.getUTCDate(),
 ];
-
-/** `zone` is Z, UTC, or an offset such as +02:00. */
-export function offsetMinutes(zone: string): number {
-  if (zone === "Z" || zone === "UTC") return 0;
-  const minutes = Number(zone.slice(1, 3)) * 60 + Number(zone.slice(-2));
-  return zone.startsWith("-") ? -minutes : minutes;
-}

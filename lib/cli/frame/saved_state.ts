@@ -3,7 +3,7 @@
 import type { Trace } from "../../base/trace.ts";
 import { readable } from "../../base/text/safe.ts";
 import type { CliIo } from "./io.ts";
-import type { Options } from "./options.ts";
+import type { Options } from "../../base/text/options.ts";
 
 export const SOURCE_OPTIONS = {
   "data-log-dir": {

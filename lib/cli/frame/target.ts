@@ -16,8 +16,8 @@ import { hostRemote } from "../../host/wiring/connect.ts";
 import { readLatin1 } from "./config_files.ts";
 import type { CliIo } from "./io.ts";
 import { isSecure, propertiesOf, type Property, saslOf, tlsOf } from "./java_client.ts";
-import { LOGIN, PORT, timeUpTo } from "./kinds.ts";
-import { type Options, Refusal, type Values } from "./options.ts";
+import { LOGIN, PORT, timeUpTo } from "../../base/text/kinds.ts";
+import { type Options, Refusal, type Values } from "../../base/text/options.ts";
 
 /** TLS and logins. */
 export const ACCESS_OPTIONS = {

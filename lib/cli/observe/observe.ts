@@ -11,7 +11,7 @@ import type { Members } from "../../tools/observe/members.ts";
 import { MetricsKeeper } from "../../tools/observe/metrics_keeper.ts";
 import { command, Refusal } from "../frame/command.ts";
 import type { CliIo } from "../frame/io.ts";
-import { parse } from "../frame/options.ts";
+import { parse } from "../../base/text/options.ts";
 import { BackupView } from "./backup.ts";
 import { ChangesView } from "./changes.ts";
 import { CompareView } from "./compare.ts";

@@ -5,16 +5,9 @@ import { parseId } from "../../base/ids.ts";
 import { CATCH_UP_MAX } from "../../server/peer/guest/gap.ts";
 import { parsePlaces, USUAL_PORTS } from "../../tools/remote/target.ts";
 import { parseDuration, parseSize } from "../../base/text/amounts.ts";
-import {
-  type Kind,
-  kind,
-  LOG_LEVELS,
-  matching,
-  SIZE,
-  whole,
-  withLoopback,
-} from "../frame/kinds.ts";
-import type { Option, Options, Values } from "../frame/options.ts";
+import { type Kind, kind, matching, SIZE, whole, withLoopback } from "../../base/text/kinds.ts";
+import type { Option, Options, Values } from "../../base/text/options.ts";
+import { LOG_LEVELS } from "../frame/log.ts";
 import { SHOW_SECRETS } from "../frame/show.ts";
 import { ACCESS_OPTIONS, withoutLastComma } from "../frame/target.ts";
 

@@ -21,13 +21,13 @@ import {
   SCRIPT_OPTIONS,
 } from "../frame/config_files.ts";
 import type { CliIo } from "../frame/io.ts";
-import { LOG_LEVELS, oneOf } from "../frame/kinds.ts";
-import type { Options, Syntax, Values } from "../frame/options.ts";
+import { oneOf } from "../../base/text/kinds.ts";
+import type { Options, Syntax, Values } from "../../base/text/options.ts";
 import { folderComplaints } from "../../host/wiring/folder_check.ts";
 import { startComplaints } from "../../host/wiring/start_check.ts";
 import { ConfigReader, type FileAccess } from "./config_reader.ts";
 import { imageComplaints } from "./image_check.ts";
-import type { LogFormat } from "../frame/log.ts";
+import { LOG_LEVELS, type LogFormat } from "../frame/log.ts";
 
 const OPTIONS = {
   "client-port": { value: "P", help: "port for clients (clientPort)" },

@@ -15,7 +15,7 @@ import { auditPath } from "../../host/wiring/audit_log.ts";
 import { usesKerberos } from "../../host/wiring/kerberos.ts";
 import { readLatin1 } from "../frame/config_files.ts";
 import type { CliIo } from "../frame/io.ts";
-import { parse, Refusal } from "../frame/options.ts";
+import { parse, Refusal } from "../../base/text/options.ts";
 import { configOf, SERVE } from "./options.ts";
 
 const ALL = ["--allow-all"];

@@ -3,8 +3,8 @@
 import { setImmediate } from "node:timers/promises";
 import type { ZkClient } from "../../client/client.ts";
 import type { Stat } from "../../codec/records/data.ts";
-import type { Kind } from "../frame/kinds.ts";
-import { read } from "../frame/options.ts";
+import type { Kind } from "../../base/text/kinds.ts";
+import { read } from "../../base/text/options.ts";
 import { znodesText } from "../../base/text/amounts.ts";
 import { Failure } from "./failure.ts";
 import { statJson, statLines } from "./formats.ts";

@@ -5,7 +5,7 @@ import { isFault } from "../../base/errors.ts";
 import { isZkError, type ZkError } from "../../client/errors.ts";
 import { systemCode } from "../../host/system_errors.ts";
 import { ErrorCode, errorName } from "../../codec/txn/opcodes.ts";
-import { Refusal } from "../frame/options.ts";
+import { Refusal } from "../../base/text/options.ts";
 
 export const Exit = { failed: 1, unknownCommand: 127, interrupted: 130, noReader: 141 } as const;
 

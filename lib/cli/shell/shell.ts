@@ -11,7 +11,7 @@ import { type Command, command, type Definition, Refusal } from "../frame/comman
 import type { CliIo } from "../frame/io.ts";
 import { warnOfLosses } from "../frame/losses.ts";
 import { MOMENT, MOMENT_BEFORE, pointText } from "../frame/moment.ts";
-import { type Options, valueName, type Values, withHelp } from "../frame/options.ts";
+import { type Options, valueName, type Values, withHelp } from "../../base/text/options.ts";
 import { SOURCE_OPTIONS, warningsTo } from "../frame/saved_state.ts";
 import { namesServers } from "../frame/target.ts";
 import { Exit, failureOf } from "./failure.ts";

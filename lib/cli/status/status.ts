@@ -12,7 +12,7 @@ import { readableJson } from "../../base/text/safe.ts";
 import { coloursFor } from "../frame/colour.ts";
 import { command, Refusal } from "../frame/command.ts";
 import type { CliIo } from "../frame/io.ts";
-import { SID, timeUpTo } from "../frame/kinds.ts";
+import { SID, timeUpTo } from "../../base/text/kinds.ts";
 import { ENTER, LEAVE, screenRows } from "../frame/screen.ts";
 import { ENSEMBLE_OPTIONS, ENSEMBLE_WORD, ensembleOf } from "../frame/target.ts";
 import { labelled, statusLines } from "./lines.ts";

@@ -6,7 +6,7 @@ import { textOf } from "../../../client/values.ts";
 import type { Stat } from "../../../codec/records/data.ts";
 import { nameOf } from "../../../server/tree/paths.ts";
 import { ErrorCode } from "../../../codec/txn/opcodes.ts";
-import { DURATION, ID, SIZE, whole } from "../../frame/kinds.ts";
+import { DURATION, ID, SIZE, whole } from "../../../base/text/kinds.ts";
 import type { Call, ShellCommands } from "../call.ts";
 import { Failure } from "../failure.ts";
 import { statJson } from "../formats.ts";

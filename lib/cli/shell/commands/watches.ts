@@ -6,7 +6,7 @@ import { textOf, WatchType } from "../../../client/values.ts";
 import { KINDS_OF_TYPE, type WatchEvent } from "../../../client/watches.ts";
 import { readable } from "../../../base/text/safe.ts";
 import { ErrorCode } from "../../../codec/txn/opcodes.ts";
-import { whole } from "../../frame/kinds.ts";
+import { whole } from "../../../base/text/kinds.ts";
 import type { Call, ShellCommand, ShellCommands } from "../call.ts";
 import { dataJson } from "../formats.ts";
 

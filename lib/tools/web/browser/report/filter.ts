@@ -3,8 +3,8 @@
 
 import { parseId } from "../../../../base/ids.ts";
 import { type Criteria, matcherOf, type Subject } from "../../../capture/output/criteria.ts";
-import { criteriaOf, FILTER_OPTIONS, unknownOp } from "../../../../cli/decode/filter_options.ts";
-import { parse, Refusal } from "../../../../cli/frame/options.ts";
+import { criteriaOf, FILTER_OPTIONS, unknownOp } from "../../../capture/output/filter_options.ts";
+import { parse, Refusal } from "../../../../base/text/options.ts";
 import { shellWord } from "../../../../base/text/safe.ts";
 import { data, type Row } from "./data.ts";
 

@@ -1,7 +1,7 @@
 // Starts the report: fills its fixed parts, and connects the controls with the filter and the panes.
 
-import { FILTER_OPTIONS } from "../../../../cli/decode/filter_options.ts";
-import { valueName } from "../../../../cli/frame/options.ts";
+import { FILTER_OPTIONS } from "../../../capture/output/filter_options.ts";
+import { valueName } from "../../../../base/text/options.ts";
 import { button, byId, colour, tag } from "../dom.ts";
 import { byNumber, clock, data, duration, protocols, waitOf } from "./data.ts";
 import { detailsOf, linkTo, tableRow, zoomTo } from "./details.ts";

@@ -2,8 +2,7 @@
 // and gives each value its type.
 
 import { parseArgs } from "@std/cli/parse-args";
-import { completion } from "../../base/text/nearest.ts";
-import type { CliIo } from "./io.ts";
+import { completion } from "./nearest.ts";
 import { type Kind, oneOfText } from "./kinds.ts";
 
 /** Wrong arguments. The message says what is wrong. */
@@ -31,6 +30,8 @@ export interface Option {
   readonly excludes?: string | readonly string[];
   readonly help: string;
 }
+
+type Environment = Readonly<Record<string, string | undefined>>;
 
 /** Options by their long names, without the leading dashes. */
 export type Options = Readonly<Record<string, Option>>;
@@ -87,7 +88,7 @@ export const withHelp = (options: Options): [string, Option][] =>
 export function parse<const O extends Options>(
   syntax: Syntax<O>,
   args: readonly string[],
-  env: CliIo["env"] = {},
+  env: Environment = {},
 ): Given<O> | "help" {
   const end = args.includes("--") ? args.indexOf("--") : args.length;
   const { texts, words, wrong } = split(syntax.options, args.slice(0, end));
@@ -182,7 +183,7 @@ function valueOf(
   name: string,
   option: Option,
   given: readonly string[] | undefined,
-  env: CliIo["env"],
+  env: Environment,
 ): unknown {
   if (valueName(option) === null) return given !== undefined;
   const { kind, many, single, fallback, required } = option;

@@ -1,10 +1,9 @@
 // The kinds of values that options of several commands take. A kind that one command uses stands
 // beside that command.
 
-import { type Address, parseAddress } from "../../base/address.ts";
-import { parseId } from "../../base/ids.ts";
-import { parseLevels } from "../../server/config/log_levels.ts";
-import { parseDuration, parseSize, parseZxidRange } from "../../base/text/amounts.ts";
+import { type Address, parseAddress } from "../address.ts";
+import { parseId } from "../ids.ts";
+import { parseDuration, parseSize, parseZxidRange } from "./amounts.ts";
 
 export interface Kind<T> {
   /** The name of a value in the help. */
@@ -71,7 +70,6 @@ export const DURATION = kind("TIME", "a duration such as 50ms, 1.5s, 90m or 30d"
 /** In bytes. */
 export const SIZE = kind("SIZE", "a size such as 500M, 20G or 1T", parseSize);
 export const SETTING = matching("KEY=VALUE", "KEY=VALUE", /^[^=\s]+=/);
-export const LOG_LEVELS = kind("LEVELS", "LEVEL or LEVEL,AREA=LEVEL", parseLevels);
 export const LOGIN: Kind<{ user: string; password: string }> = {
   ...kind("USER:PASSWORD", "USER:PASSWORD", (text) => {
     const colon = text.indexOf(":");

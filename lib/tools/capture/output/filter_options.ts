@@ -1,14 +1,13 @@
 // The filters of `decode` and `tap` as options, and what their values mean: ids, durations, times of
 // day. The script of the report reads its filter with the same table.
 
-import { parseId } from "../../base/ids.ts";
-import type { Criteria } from "../../tools/capture/output/criteria.ts";
-import { parseDuration } from "../../base/text/amounts.ts";
-import { completion } from "../../base/text/nearest.ts";
-import { OpCode, PacketType } from "../../codec/txn/opcodes.ts";
-import { DURATION, ID, kind, ZXID_RANGE } from "../frame/kinds.ts";
-import { offsetMinutes, parseAgo } from "../frame/moment.ts";
-import type { Options, Values } from "../frame/options.ts";
+import { parseId } from "../../../base/ids.ts";
+import type { Criteria } from "./criteria.ts";
+import { offsetMinutes, parseAgo, parseDuration } from "../../../base/text/amounts.ts";
+import { completion } from "../../../base/text/nearest.ts";
+import { OpCode, PacketType } from "../../../codec/txn/opcodes.ts";
+import { DURATION, ID, kind, ZXID_RANGE } from "../../../base/text/kinds.ts";
+import type { Options, Values } from "../../../base/text/options.ts";
 
 const SID = kind("N", "a server id such as 2", parseId);
 const TIME = kind(
@@ -61,7 +60,7 @@ function timeOf(text: string): ((origin: bigint) => number) | null {
   if (/^\+\d+(\.\d+)?$/.test(text)) return () => Number(text) * 1e9;
   const after = text.startsWith("+") ? parseDuration(text.slice(1)) : null;
   if (after !== null) return () => after * 1e6;
-  const past = parseAgo(text, new Date());
+  const past = parseAgo(text, Date.now());
   if (past !== null) return (origin) => Number(BigInt(past) * 1_000_000n - origin);
   const parts = CLOCK.exec(text);
   if (parts === null) return null;
