@@ -20,7 +20,7 @@ export interface CrowdPlan {
   readonly watches?: number;
 }
 
-export interface Census {
+export interface SessionCounts {
   /** Sessions that have lost their first connection. */
   lost: number;
   /** Sessions that have lost their first connection, and are connected now. */
@@ -37,7 +37,7 @@ const [PORT_MIN, PORTS] = [61_000, 4500];
 const PING = burstOf([{ op: OpCode.ping, write: () => {} }]);
 
 const { network, targets, sessions, timeoutMs, watches = 0 } = ownPlan<CrowdPlan>();
-const census: Census = { lost: 0, back: 0, expired: 0 };
+const counts: SessionCounts = { lost: 0, back: 0, expired: 0 };
 /** It starts anywhere, because the ports of an earlier run may still be blocked. */
 let dials = Math.floor(Math.random() * 60_000) * PORTS;
 
@@ -86,18 +86,18 @@ async function reconnect(
 async function keep(index: number, first: LoadConnection): Promise<void> {
   const { session } = first;
   await pingUntilClosed(first);
-  census.lost += 1;
+  counts.lost += 1;
   for (let attempt = 1;; attempt++) {
     await wait(Math.random() * RETRY_MS);
     const connection = await reconnect(targetOf(index, attempt), session);
     if (connection === null) continue;
     if (connection.session.sessionId !== session.sessionId) {
-      census.expired += 1;
+      counts.expired += 1;
       return connection.destroy();
     } else {
-      census.back += 1;
+      counts.back += 1;
       await pingUntilClosed(connection);
-      census.back -= 1;
+      counts.back -= 1;
     }
   }
 }
@@ -109,4 +109,4 @@ await Promise.all(times(CONNECTING, async (lane) => {
     void keep(i, connection);
   }
 }));
-await answerWith(() => census);
+await answerWith(() => counts);

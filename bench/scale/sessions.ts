@@ -6,7 +6,7 @@ import { times } from "../support/measures.ts";
 import { counted } from "../support/table.ts";
 import { tunedJava } from "../support/tuned_java.ts";
 import { startClients } from "./client_process.ts";
-import type { Census, CrowdPlan } from "./crowd_main.ts";
+import type { CrowdPlan, SessionCounts } from "./crowd_main.ts";
 import { expectGauge } from "./gauges.ts";
 import type { Memory } from "./memory.ts";
 import { type Part, targetOf } from "./trial.ts";
@@ -43,17 +43,18 @@ export const SESSIONS: Part = {
     const crowds = times(CROWDS, (i) => {
       const targets = servers.map(targetOf);
       const plan: CrowdPlan = { network: `127.${1 + i}`, targets, sessions, timeoutMs };
-      return startClients<Census>("crowd_main.ts", plan);
+      return startClients<SessionCounts>("crowd_main.ts", plan);
     });
     for (const { stop } of crowds) trial.defer(stop);
-    const census = (): Promise<Census[]> => Promise.all(crowds.map(({ ask }) => ask()));
-    let last = await census();
+    const countSessions = (): Promise<SessionCounts[]> =>
+      Promise.all(crowds.map(({ ask }) => ask()));
+    let last = await countSessions();
     trial.record(`${counted(count)} sessions connect`, (performance.now() - begun) / 1000, "s");
     trial.recordBytes("a session, on all members", count, before, await memory());
 
     const settled = (): Promise<boolean> =>
       eventually(async () => {
-        last = await census();
+        last = await countSessions();
         const lost = sumOf(last, "lost");
         return lost >= leastLost && sumOf(last, "back") + sumOf(last, "expired") === lost;
       }, () =>

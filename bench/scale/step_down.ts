@@ -5,7 +5,7 @@ import { freePorts } from "../../tests/support/servers/java.ts";
 import { administered, askToStepDown } from "../../tests/support/step_down.ts";
 import { times } from "../support/measures.ts";
 import { startClients } from "./client_process.ts";
-import type { Census, CrowdPlan } from "./crowd_main.ts";
+import type { CrowdPlan, SessionCounts } from "./crowd_main.ts";
 import { gauge } from "./gauges.ts";
 import { sumOf } from "./sessions.ts";
 import { type Part, targetOf } from "./trial.ts";
@@ -29,18 +29,19 @@ export const STEP_DOWN: Part = {
     const crowds = times(CROWDS, (i) => {
       const [network, targets] = [`127.${1 + i}`, servers.map(targetOf)];
       const plan: CrowdPlan = { network, targets, sessions, timeoutMs, watches: WATCHES };
-      return startClients<Census>("crowd_main.ts", plan);
+      return startClients<SessionCounts>("crowd_main.ts", plan);
     });
     for (const { stop } of crowds) trial.defer(stop);
-    const census = (): Promise<Census[]> => Promise.all(crowds.map(({ ask }) => ask()));
-    await census();
+    const countSessions = (): Promise<SessionCounts[]> =>
+      Promise.all(crowds.map(({ ask }) => ask()));
+    await countSessions();
 
     await askToStepDown(adminPorts[await ensemble.leader() - 1]);
     // The sessions must also outlive their first timeout under the new leader.
     await wait(1.2 * timeoutMs);
     const heldMs = servers.map((server) => Number(/heldMs=(\d+)/.exec(server.log())?.[1]));
     const counts = await Promise.all(servers.map((server) => gauge(server, "watch_count")));
-    const lost = sumOf(await census(), "lost");
+    const lost = sumOf(await countSessions(), "lost");
     trial.record("the longest hold of a member", Math.max(...heldMs), "ms");
     trial.record("sessions that had to reconnect", lost, "", { atMost: 0 });
     const watches = counts.reduce((sum, count) => sum + count);

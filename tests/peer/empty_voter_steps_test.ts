@@ -4,7 +4,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { EmptyVoter } from "../../lib/server/peer/empty_voter.ts";
-import { NO_HISTORY, UNKNOWN_HISTORY } from "../../lib/server/zab/election/census.ts";
+import { NO_HISTORY, UNKNOWN_HISTORY } from "../../lib/server/zab/election/empty_voter_check.ts";
 import { ServerState } from "../../lib/server/zab/election/election.ts";
 import { ManualClock } from "../support/data/store_kit.ts";
 

@@ -23,7 +23,7 @@ import { ProjectCopy, ROOT } from "./project_copy.ts";
  */
 export const AREAS: readonly (readonly [sources: string[], tests: string[]])[] = [
   // Decisions about data. Each has a table of rows, which comes before the tests of whole servers.
-  [["server/zab/election/census.ts"], ["peer/empty_voter_steps"]],
+  [["server/zab/election/empty_voter_check.ts"], ["peer/empty_voter_steps"]],
   [["server/peer/empty_voter.ts"], [
     "peer/empty_voter_steps",
     "peer/empty_voter_test",

@@ -579,14 +579,14 @@ export const GUARD_MUTANTS = rows<string>(
   // lost_disk.md
   [
     "an empty voter takes a voter that it has not heard for absent",
-    "server/zab/election/census.ts",
+    "server/zab/election/empty_voter_check.ts",
     "if (unheard.length > 0) return",
     "if (unheard.length > 0 && this.hasSeenHistory) return",
     "peer/empty_voter",
   ],
   [
     "an empty voter votes for less than the best history",
-    "server/zab/election/census.ts",
+    "server/zab/election/empty_voter_check.ts",
     "if (best !== null) return demand(best);",
     "if (best !== null) return ANYBODY;",
     "peer/empty_voter",
@@ -614,7 +614,7 @@ export const GUARD_MUTANTS = rows<string>(
   ],
   [
     "a quorum without logs elects a leader",
-    "server/zab/election/census.ts",
+    "server/zab/election/empty_voter_check.ts",
     "if (lacking.length > 0) return",
     "if (lacking.length < 0) return",
     "peer/late_data",
@@ -628,7 +628,7 @@ export const GUARD_MUTANTS = rows<string>(
   ],
   [
     "the file initialize lets empty members outvote one with data",
-    "server/zab/election/census.ts",
+    "server/zab/election/empty_voter_check.ts",
     "return this.#verdictAmongPresent;",
     "return ANYBODY;",
     "peer/late_data",
@@ -649,7 +649,7 @@ export const GUARD_MUTANTS = rows<string>(
   ],
   [
     "an empty voter believes a vote from before its loss",
-    "server/zab/election/census.ts",
+    "server/zab/election/empty_voter_check.ts",
     "if (mayBeOld) return void this.#empty.delete(from);",
     "",
     "peer/empty_voter",

@@ -130,7 +130,7 @@ describe("an account", () => {
     const account = new Account(LIVE, 0);
     for (let second = 0; second <= 300; second += 10) {
       const leaky = { sessions: 1, watches: second };
-      account.census(
+      account.sample(
         new Map([["big", { sessions: 90, watches: 9000 }], ["leaky", leaky]]),
         second * 1000,
       );
@@ -203,7 +203,7 @@ describe("an account", () => {
     const reports = [["a", "b"], ["b", "b"]].map((clients) => {
       const account = new Account(WHOLE, 0);
       for (const client of clients) account.add(use(client, "/p"), 0);
-      account.census(new Map([["b", { sessions: 1, watches: 2 }]]), 0);
+      account.sample(new Map([["b", { sessions: 1, watches: 2 }]]), 0);
       return account.report(1000);
     });
     const { clients, paths, holders } = sumOfReports(reports);
@@ -216,7 +216,7 @@ describe("an account", () => {
     const account = new Account(WHOLE, 0);
     const client = clientName("10.0.0.1", "a\nb");
     account.add(use(client, "/\x1b[2J\n\u202e", { err: ErrorCode.NONODE, setsWatch: true }), 0);
-    account.census(new Map([[client, { sessions: 1, watches: 1 }]]), 0);
+    account.sample(new Map([[client, { sessions: 1, watches: 1 }]]), 0);
     const lines = usageLines(account.report(1000), 5);
     assert.equal(lines.filter((line) => line.includes("/\\u001b[2J\\u000a\\u202e")).length, 5);
     for (const line of lines) assert.equal(readable(line), line);
@@ -253,7 +253,7 @@ describe("the summary of an account", () => {
     const grown = (...counts: number[]) => {
       const account = new Account(LIVE, 0);
       counts.forEach((watches, i) =>
-        account.census(new Map([["a", { sessions: 1, watches }]]), i * 10_000)
+        account.sample(new Map([["a", { sessions: 1, watches }]]), i * 10_000)
       );
       return suspects(account);
     };

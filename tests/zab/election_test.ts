@@ -4,7 +4,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { Notification } from "../../lib/codec/records/election.ts";
-import { NO_HISTORY, UNKNOWN_HISTORY } from "../../lib/server/zab/election/census.ts";
+import { NO_HISTORY, UNKNOWN_HISTORY } from "../../lib/server/zab/election/empty_voter_check.ts";
 import {
   beats,
   counts,

@@ -1,7 +1,7 @@
 // A member from a start at which it may have forgotten writes until its first sync is durable. It
-// gathers the facts for zab/election/census.ts, which decides whether the member may vote. While the
-// member waits, it says for what, and looks for the file `initialize`, with which an operator ends
-// the wait.
+// gathers the facts for zab/election/empty_voter_check.ts, which decides whether the member may
+// vote. While the member waits, it says for what, and looks for the file `initialize`, with which
+// an operator ends the wait.
 
 import { type EmptyStart, emptyStartText } from "../admin/empty_member.ts";
 import { type Epoch, maxOf, type Sid, type Zxid } from "../../base/ids.ts";
@@ -12,7 +12,12 @@ import type { Clock } from "../../ports.ts";
 import { Question } from "../store/asking.ts";
 import type { Emptiness } from "../store/emptiness.ts";
 import type { Epochs } from "../store/store.ts";
-import { candidacyOf, Census, type CensusEvent, NO_HISTORY } from "../zab/election/census.ts";
+import {
+  candidacyOf,
+  EmptyVoterCheck,
+  type EmptyVoterEvent,
+  NO_HISTORY,
+} from "../zab/election/empty_voter_check.ts";
 import { type Electorate, type EmptyVote, historyOf, type Vote } from "../zab/election/election.ts";
 import { type History, isAhead } from "../zab/leader/discovery.ts";
 
@@ -42,7 +47,7 @@ export class EmptyVoter {
   readonly #ports: EmptyVoterPorts;
   readonly #config: Config;
   readonly #member: EmptyMember;
-  readonly #census: Census;
+  readonly #check: EmptyVoterCheck;
   readonly #clock: Clock;
   readonly #initialize: Question;
   readonly #kept: History;
@@ -67,7 +72,7 @@ export class EmptyVoter {
     // middle has none, so that it beats no whole one.
     const currentEpoch = hasHole ? 0n : maxOf(disk.current, lacksLogs ? 1n : 0n);
     this.#kept = { currentEpoch, lastZxid: disk.lastZxid };
-    this.#census = new Census(() => member.electorate(), {
+    this.#check = new EmptyVoterCheck(() => member.electorate(), {
       mayBeginEmpty: config.dbAutocreate,
       hadLeader: disk.accepted > 0n,
       kept: this.#kept,
@@ -89,7 +94,7 @@ export class EmptyVoter {
 
   /** The least history of a candidate that this member votes for. */
   get floor(): History {
-    return this.#census.verdict.floor;
+    return this.#check.verdict.floor;
   }
 
   get terms(): EmptyVote {
@@ -98,25 +103,25 @@ export class EmptyVoter {
 
   /** The epoch of its own vote. With 0, each member that has had a leader is preferred. */
   get epoch(): Epoch {
-    return this.#census.isInitialized ? candidacyOf(this.#kept).currentEpoch : 0n;
+    return this.#check.isInitialized ? candidacyOf(this.#kept).currentEpoch : 0n;
   }
 
   /** Null unless it waits for other members or for an operator. */
   get wait(): EmptyStart | null {
     if (!this.#member.abstains()) return null;
-    const { floor, awaited: sids, isForLogs } = this.#census.verdict;
+    const { floor, awaited: sids, isForLogs } = this.#check.verdict;
     if (!isAhead(floor, NO_HISTORY)) return null;
-    if (isForLogs) return { state: this.#census.isInitialized ? "yields" : "logs", sids };
+    if (isForLogs) return { state: this.#check.isInitialized ? "yields" : "logs", sids };
     return { state: isAhead(this.#kept, NO_HISTORY) ? "lacks" : "waits", sids };
   }
 
-  step(event: CensusEvent): void {
+  step(event: EmptyVoterEvent): void {
     if (this.#isStopped) return;
     if (event.type === "notified" && this.#member.electorate().voters.has(event.from)) {
       this.#heardAt.set(event.from, this.#clock.now().mono);
     }
     const before = this.floor;
-    this.#census.step(event);
+    this.#check.step(event);
     const { floor } = this;
     if (isAhead(floor, before) || isAhead(before, floor)) this.#member.floorChanged(floor);
   }
@@ -134,7 +139,7 @@ export class EmptyVoter {
 
   /** This member has found a leader. Warns if that leader may lack writes. */
   warnOfMissingWrites(vote: Vote): EmptyStart | null {
-    const sids = this.backs(vote) ? this.#census.missing : [];
+    const sids = this.backs(vote) ? this.#check.missing : [];
     if (sids.length === 0) return null;
     const voted = { state: "voted", sids } as const;
     this.#warn(voted);
@@ -164,7 +169,7 @@ export class EmptyVoter {
   }
 
   #initialized(): void {
-    if (this.#isStopped || this.votesForAnybody || this.#census.isInitialized) return;
+    if (this.#isStopped || this.votesForAnybody || this.#check.isInitialized) return;
     // A new epoch on top of logs that were never read would mix two histories.
     if (this.#member.readsLateFiles()) return;
     const text = "found the file initialize: this server votes for the best data that is present";

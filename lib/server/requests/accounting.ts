@@ -9,7 +9,7 @@ import type { Millis } from "../../base/time.ts";
 import { Input } from "../../codec/bytes/input.ts";
 import type { Applied, Tree } from "../tree/tree.ts";
 import { ErrorCode, OpCode, opName } from "../../codec/txn/opcodes.ts";
-import { Account, CENSUS_EVERY, type Use, type UsePart } from "../usage/account.ts";
+import { Account, SAMPLE_EVERY, type Use, type UsePart } from "../usage/account.ts";
 import { costOf, WRITE_COST } from "../usage/counts.ts";
 import { clientName, shortPath } from "../usage/names.ts";
 import { type Held, SECONDS_KEPT, type UsageReport } from "../usage/report.ts";
@@ -56,7 +56,7 @@ export class Accounting {
   readonly #input = new Input(new Uint8Array(0));
   /** Added to the monotonic time, so that the periods of all members begin together. */
   readonly #offset: Millis;
-  #nextCensus: Millis = 0;
+  #nextSampleAt: Millis = 0;
   /** Not in the account yet. */
   readonly #batch: { use: Use; parts: readonly UsePart[]; at: Millis; times: number }[] = [];
 
@@ -65,7 +65,7 @@ export class Accounting {
     this.#slow = state.slow;
     this.#offset = state.wall - state.mono;
     this.#account = state.options.countsUsage ? new Account(LIVE, state.wall) : null;
-    this.#account?.census(new Map(), state.wall);
+    this.#account?.sample(new Map(), state.wall);
   }
 
   /** A read was answered with `size` bytes. Its body is in the server's input, from `start` on. */
@@ -139,12 +139,12 @@ export class Accounting {
 
   /** Call this now and then. */
   tick(): void {
-    if (this.#state.mono >= this.#nextCensus) this.#census();
+    if (this.#state.mono >= this.#nextSampleAt) this.#sample();
   }
 
   /** Null: the account is turned off. */
   report(lastMs: Millis): UsageReport | null {
-    this.#census();
+    this.#sample();
     return this.#account?.report(this.#now, lastMs) ?? null;
   }
 
@@ -168,9 +168,9 @@ export class Accounting {
     return this.#account === null ? 0 : this.#sampler.timesFor(cost, this.#state.mono);
   }
 
-  #census(): void {
+  #sample(): void {
     const { bySession, tree, mono } = this.#state;
-    this.#nextCensus = mono + CENSUS_EVERY;
+    this.#nextSampleAt = mono + SAMPLE_EVERY;
     this.#addBatch();
     if (this.#account === null) return;
     const byClient = new Map<string, Held>();
@@ -181,7 +181,7 @@ export class Accounting {
       held.watches += tree.watches.countOf(conn);
       byClient.set(name, held);
     }
-    this.#account.census(byClient, this.#now);
+    this.#account.sample(byClient, this.#now);
   }
 
   /** With its first login. Of a digest, that is the user alone. */

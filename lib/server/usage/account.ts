@@ -3,7 +3,7 @@
 //
 //   const account = new Account(WHOLE, now);
 //   account.add({ client: clientName(host, login), op, path, err, ... }, now);
-//   account.census(heldByClient, now);
+//   account.sample(heldByClient, now);
 //   usageLines(account.report(now), 5);      // tables.ts; the report itself is the JSON form
 
 import type { Millis } from "../../base/time.ts";
@@ -77,11 +77,11 @@ export interface AccountOptions {
 /** For an account without periods, such as that of a capture. */
 export const WHOLE: AccountOptions = { periodMs: Infinity, periods: 1, rowsMax: 10_000 };
 
-/** Growth is measured over this time, with a census kept from each sixth of it. */
+/** Growth is measured over this time, with a sample kept from each sixth of it. */
 const GROWTH_MS: Millis = 60_000;
-export const CENSUS_EVERY: Millis = GROWTH_MS / 6;
+export const SAMPLE_EVERY: Millis = GROWTH_MS / 6;
 
-interface Census {
+interface Sample {
   readonly at: Millis;
   readonly held: ReadonlyMap<string, Held>;
 }
@@ -99,7 +99,7 @@ export class Account {
   /** The greatest `times` of each period that had one above 1. */
   readonly #sampling = new Map<number, number>();
   /** Oldest first. Growth is measured from the first to {@link #latest}. */
-  readonly #censuses: Census[] = [];
+  readonly #samples: Sample[] = [];
   #latest: ReadonlyMap<string, Held> = new Map();
 
   constructor(options: AccountOptions, now: Millis) {
@@ -170,18 +170,18 @@ export class Account {
   }
 
   /**
-   * The sessions and watches that each client has now. Call this about every {@link CENSUS_EVERY},
+   * The sessions and watches that each client has now. Call this about every {@link SAMPLE_EVERY},
    * and before a report. The account keeps the map.
    */
-  census(held: ReadonlyMap<string, Held>, now: Millis): void {
-    const censuses = this.#censuses;
+  sample(held: ReadonlyMap<string, Held>, now: Millis): void {
+    const samples = this.#samples;
     const isWhole = this.#options.periodMs === Infinity;
     this.#latest = held;
-    const last = censuses.at(-1);
-    if (last === undefined || (!isWhole && now - last.at >= CENSUS_EVERY)) {
-      censuses.push({ at: now, held });
+    const last = samples.at(-1);
+    if (last === undefined || (!isWhole && now - last.at >= SAMPLE_EVERY)) {
+      samples.push({ at: now, held });
     }
-    while (censuses.length > 1 && censuses[1].at <= now - GROWTH_MS) censuses.shift();
+    while (samples.length > 1 && samples[1].at <= now - GROWTH_MS) samples.shift();
   }
 
   /** Covers the whole periods that reach `lastMs` back. Each list has about `rowsMax` rows at most. */
@@ -219,8 +219,8 @@ export class Account {
   }
 
   #holders(rowsMax: number): Holder[] {
-    const before = this.#censuses.at(0)?.held;
-    const steps = [...this.#censuses.map(({ held }) => held), this.#latest];
+    const before = this.#samples.at(0)?.held;
+    const steps = [...this.#samples.map(({ held }) => held), this.#latest];
     const jumpOf = (client: string, key: keyof Held): number => {
       const counts = steps.map((held) => held.get(client)?.[key] ?? 0);
       return counts.reduce((most, count, i) => Math.max(most, count - (counts[i - 1] ?? count)), 0);

@@ -16,10 +16,10 @@ export interface Held {
 
 export interface Holder extends Held {
   readonly client: string;
-  /** Since a minute ago; in an account without periods, since its first census. */
+  /** Since a minute ago; in an account without periods, since its first sample. */
   sessionGrowth: number;
   watchGrowth: number;
-  /** The most that they grew from one census to the next. */
+  /** The most that they grew from one sample to the next. */
   sessionJump: number;
   watchJump: number;
 }
@@ -45,7 +45,7 @@ export interface UsageReport {
   readonly paths: readonly PathRow[];
   /** Who does what: one row for each client, operation and path. */
   readonly actions: readonly ActionRow[];
-  /** In the order of {@link byGrowth}. Empty without a census. */
+  /** In the order of {@link byGrowth}. Empty without a sample. */
   readonly holders: readonly Holder[];
 }
 

@@ -8,8 +8,8 @@
 // of a leader we do not wait for voters that cannot be reached. We do wait for them if this server
 // has just started or a voter has come back, because they may be starting as well.
 //
-// A voter that may have forgotten writes abstains until a candidate has the history that census.ts
-// asks for.
+// A voter that may have forgotten writes abstains until a candidate has the history that
+// empty_voter_check.ts asks for.
 
 import { assert, unreachable } from "../../../base/assert.ts";
 import { earlier } from "../../../base/earlier.ts";

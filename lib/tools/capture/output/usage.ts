@@ -102,8 +102,8 @@ export class CapturedUsage {
 
   /** `end`: the time of the last packet. */
   report(end: number): UsageReport {
-    this.#account.census(this.#first, 0);
-    this.#account.census(this.#last, end / 1e6);
+    this.#account.sample(this.#first, 0);
+    this.#account.sample(this.#last, end / 1e6);
     return this.#account.report(end / 1e6);
   }
 }
@@ -113,9 +113,9 @@ const tallyOf = ({ conversation }: Connection): Tally | null =>
 
 const nameOf = (conn: Connection): string => clientName(hostOf(conn.client), tallyOf(conn)?.login);
 
-function hold(census: Map<string, Held>, client: string, watches: number): void {
-  const held = census.get(client) ??
-    added(census, client, { sessions: 0, watches: 0 }, (one) => one.sessions + one.watches);
+function hold(sample: Map<string, Held>, client: string, watches: number): void {
+  const held = sample.get(client) ??
+    added(sample, client, { sessions: 0, watches: 0 }, (one) => one.sessions + one.watches);
   held.sessions += 1;
   held.watches += watches;
 }

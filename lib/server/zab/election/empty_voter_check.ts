@@ -23,7 +23,7 @@ export const NO_HISTORY: History = { currentEpoch: 0n, lastZxid: 0n };
 /** No server has it, so it keeps a voter from voting. */
 export const UNKNOWN_HISTORY: History = { currentEpoch: 1n << 63n, lastZxid: 0n };
 
-export type CensusEvent =
+export type EmptyVoterEvent =
   | {
     readonly type: "notified";
     readonly from: Sid;
@@ -45,7 +45,7 @@ export interface Verdict {
   readonly isForLogs?: true;
 }
 
-export interface CensusOptions {
+export interface EmptyVoterCheckOptions {
   /** False with `db.autocreate=false`. */
   readonly mayBeginEmpty: boolean;
   /** The epoch files of this server show that there was a leader. */
@@ -71,7 +71,7 @@ interface Claim extends History {
   readonly holder: Sid;
 }
 
-export class Census {
+export class EmptyVoterCheck {
   readonly #electorate: () => Voters;
   #mayBeginEmpty: boolean;
   /** What each voter has voted for last. Its own history is no better than that. */
@@ -86,14 +86,17 @@ export class Census {
   readonly #hadLeader: boolean;
   #isInitialized = false;
 
-  constructor(electorate: () => Voters, { mayBeginEmpty, hadLeader, kept }: CensusOptions) {
+  constructor(
+    electorate: () => Voters,
+    { mayBeginEmpty, hadLeader, kept }: EmptyVoterCheckOptions,
+  ) {
     this.#electorate = electorate;
     this.#mayBeginEmpty = mayBeginEmpty;
     this.#hadLeader = hadLeader;
     this.#kept.set(electorate().sid, kept);
   }
 
-  step(event: CensusEvent): void {
+  step(event: EmptyVoterEvent): void {
     switch (event.type) {
       case "notified":
         return this.#notified(event.from, event.notification, event.mayBeOld);

@@ -3,7 +3,11 @@
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { Census, NO_HISTORY, UNKNOWN_HISTORY } from "../../lib/server/zab/election/census.ts";
+import {
+  EmptyVoterCheck,
+  NO_HISTORY,
+  UNKNOWN_HISTORY,
+} from "../../lib/server/zab/election/empty_voter_check.ts";
 import { ServerState } from "../../lib/server/zab/election/election.ts";
 import { UNTRUSTED_ZXID } from "../../lib/server/zab/leader/discovery.ts";
 
@@ -14,9 +18,9 @@ const electorate = {
   isQuorum: (sids) => sids.size >= 2,
 };
 
-/** The census of server 1, after servers 2 and 3 have voted for themselves. */
+/** The check of server 1, after servers 2 and 3 have voted for themselves. */
 function after(votes, mayBeginEmpty = true) {
-  const census = new Census(() => electorate, {
+  const check = new EmptyVoterCheck(() => electorate, {
     mayBeginEmpty,
     hadLeader: false,
     kept: NO_HISTORY,
@@ -24,9 +28,9 @@ function after(votes, mayBeginEmpty = true) {
   for (const [at, vote] of votes.entries()) {
     const from = BigInt(2 + at);
     const notification = { state: ServerState.looking, leader: from, electionEpoch: 1n, ...vote };
-    census.step({ type: "notified", from, notification, mayBeOld: false });
+    check.step({ type: "notified", from, notification, mayBeOld: false });
   }
-  return census;
+  return check;
 }
 
 const EMPTY = { zxid: 0n, peerEpoch: 0n };
@@ -50,8 +54,8 @@ describe("a voter without data", () => {
   }
 
   it("votes for anybody if all others have nothing", () => {
-    const census = after([EMPTY, EMPTY]);
-    assert.deepEqual([census.verdict.floor, census.hasSeenHistory], [NO_HISTORY, false]);
+    const check = after([EMPTY, EMPTY]);
+    assert.deepEqual([check.verdict.floor, check.hasSeenHistory], [NO_HISTORY, false]);
   });
 
   it("with db.autocreate=false begins empty only beside a voter that was allowed to", () => {
@@ -81,7 +85,7 @@ const VOTES = {
 };
 
 /**
- * The census of server 1. `2more` is a vote of server 2 for itself, and `2more3` one for server 3.
+ * The check of server 1. `2more` is a vote of server 2 for itself, and `2more3` one for server 3.
  * With `?`, it is the first message of a link. `2absent` cannot be reached.
  */
 function told(
@@ -90,7 +94,7 @@ function told(
 ) {
   const voters = new Set(Array.from({ length: count }, (_, at) => BigInt(at + 1)));
   const weightOf = (sid) => sid === weightless ? 0n : 1n;
-  const census = new Census(
+  const check = new EmptyVoterCheck(
     () => ({ sid: 1n, voters, weightOf, isQuorum: (sids) => sids.size >= quorum, mayStandAlone }),
     { mayBeginEmpty: true, hadLeader: false, kept: NO_HISTORY, ...options },
   );
@@ -98,10 +102,10 @@ function told(
     const from = BigInt(sid);
     const vote = { state: ServerState.looking, leader: BigInt(leader || sid), electionEpoch: 1n };
     const notification = { ...vote, ...VOTES[word] };
-    if (word in VOTES) census.step({ type: "notified", from, notification, mayBeOld: old === "?" });
-    else census.step({ type: word, sid: from });
+    if (word in VOTES) check.step({ type: "notified", from, notification, mayBeOld: old === "?" });
+    else check.step({ type: word, sid: from });
   }
-  return census;
+  return check;
 }
 
 const LACKS = { kept: { currentEpoch: 3n, lastZxid: 0n } };
@@ -113,7 +117,7 @@ function verdictText({ floor, awaited, isForLogs }) {
   return `demands ${floor.currentEpoch}/${floor.lastZxid} of ${awaited}`;
 }
 
-describe("the verdict of a census", () => {
+describe("the verdict of an empty voter's check", () => {
   const FORBIDDEN = { mayBeginEmpty: false };
   const ROWS = [
     ["nobody is heard", "", "waits for 2,3"],
