@@ -14,11 +14,14 @@ import {
   citationFindings,
   type Finding,
   floorFindings,
+  groupFindings,
+  GROUPS,
   headFindings,
   hostFindings,
   importFindings,
   importGraph,
   linkFindings,
+  loadedBy,
   type Page,
   pageOf,
   sizeFindings,
@@ -27,6 +30,12 @@ import {
 const root = fileURLToPath(new URL("../", import.meta.url));
 const SOURCES = ["lib", "jute", "tests", "bench"];
 const TEXTS = [...SOURCES, "docs", "fixtures", ".ci"];
+
+/**
+ * The server must not grow unnoticed. A commit that raises this bound says why. Never meet it by
+ * denser code, by deleting comments, or by importing a file later.
+ */
+const SERVER_LINES_MAX = 77_000;
 
 const isGenerated = (path: string): boolean =>
   /^lib\/(codec\/records\/|tools\/web\/built)/.test(path);
@@ -66,6 +75,28 @@ function none(findings: readonly Finding[]): void {
 describe("the house", () => {
   it("finds its sources", () => {
     assert.ok(sources.length > 20, `only ${sources.length} sources found under ${root}`);
+  });
+
+  it("lib has twelve groups, and each imports only from those before it", () => {
+    assert.deepEqual(
+      readdirSync(`${root}lib`).filter((name) => !name.startsWith(".")).sort(),
+      [...GROUPS].sort(),
+    );
+    none(groupFindings(importGraph(sources)));
+  });
+
+  it("a server loads no more lines than its bound", () => {
+    const { lines, importedLate } = loadedBy("lib/cli/serve/serve.ts", sources);
+    assert.deepEqual(importedLate, [
+      "lib/cli/serve/dry_run.ts",
+      "lib/host/wiring/admin_console.ts",
+      "lib/host/wiring/folder_user.ts",
+    ]);
+    assert.ok(lines > SERVER_LINES_MAX / 2, `only ${lines} lines were found`);
+    assert.ok(
+      lines <= SERVER_LINES_MAX,
+      `a server loads ${lines} lines; at most ${SERVER_LINES_MAX}`,
+    );
   });
 
   it("imports point inward, and no command imports another", () => {
@@ -199,6 +230,34 @@ describe("the rules", () => {
 
   const graphOf = (files: Record<string, string>) =>
     importGraph(Object.entries(files).map(([path, source]) => ({ path, source })));
+
+  it("refuse an import from a later group, also of a type or by a browser's script", () => {
+    const found = groupFindings(graphOf({
+      "lib/base/a.ts": 'import type { P } from "../ports.ts";',
+      "lib/ports.ts": "export type P = 1;",
+      "lib/tools/web/browser/b.ts": 'import { c } from "../../../cli/c.ts";',
+      "lib/cli/c.ts": 'import "../ports.ts";\nimport "./d.ts";',
+      "lib/cli/d.ts": "",
+    }));
+    assert.deepEqual(found.map(({ path }) => path), [
+      "lib/base/a.ts",
+      "lib/tools/web/browser/b.ts",
+    ]);
+  });
+
+  it("count each loaded file once, also for a type, and name those that are imported late", () => {
+    const sources = Object.entries({
+      "lib/cli/a.ts": 'import type { B } from "./b.ts";\nawait import("./late.ts");\n',
+      "lib/cli/b.ts": 'import "./c.ts";\n',
+      "lib/cli/c.ts": "// one\n\n// three\n",
+      "lib/cli/late.ts": 'import "./c.ts";\n',
+      "lib/cli/other.ts": 'import "./a.ts";\n',
+    }).map(([path, source]) => ({ path, source }));
+    assert.deepEqual(loadedBy("lib/cli/a.ts", sources), {
+      lines: 6,
+      importedLate: ["lib/cli/late.ts"],
+    });
+  });
 
   it("refuse an import circle, also of types, and say its way", () => {
     const circle = graphOf({

@@ -8,7 +8,23 @@ export interface Finding {
   readonly message: string;
 }
 
-// ---- who may import whom (architecture.md; txn stands between records and wire) ---------
+// ---- who may import whom (architecture.md) --------------------------------------------------
+
+/** Everything at the top of lib. A group imports only from itself and from the groups before it. */
+export const GROUPS: readonly string[] = [
+  "base",
+  "ports.ts",
+  "codec",
+  "server",
+  "client",
+  "tools",
+  "sim",
+  "host",
+  "testbed",
+  "cli",
+  "deploy",
+  "std",
+];
 
 const CODEC = ["base", "base/text", "codec/bytes"];
 const RECORDS = [...CODEC, "codec/records", "codec/txn"];
@@ -28,7 +44,7 @@ const ALL_BELOW_HOST = [
   "tools/capture",
 ];
 
-/** Folder of lib -> other folders that it may import. `ports` is lib/ports.ts. */
+/** The finer order inside the groups: directory -> those that it may import. */
 export const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   base: [],
   "base/text": ["base"],
@@ -157,6 +173,8 @@ const PACKAGES: readonly [specifier: RegExp, allowed: RegExp, where: string][] =
 
 interface Import {
   readonly specifier: string;
+  /** `import("…")` */
+  readonly isCall: boolean;
   readonly line: number;
 }
 
@@ -173,6 +191,7 @@ function importsOf(source: string, code: string): Import[] {
       const end = source.indexOf(match[2], start);
       found.push({
         specifier: source.slice(start, end),
+        isCall: match[0].includes("("),
         line: lineAt(source, match.index),
       });
     }
@@ -248,12 +267,13 @@ function resolve(from: string, specifier: string): string {
 /** The files that each file of lib imports, types included. */
 export function importGraph(
   sources: readonly { readonly path: string; readonly source: string; readonly code?: string }[],
+  counts: (found: Import) => boolean = () => true,
 ): Map<string, readonly string[]> {
   const paths = new Set(sources.map(({ path }) => path));
   const edges = sources.filter(({ path }) => path.startsWith("lib/")).map(
     ({ path, source, code = blank(source) }): [string, string[]] => {
       const targets = importsOf(source, code)
-        .filter(({ specifier }) => specifier.startsWith("."))
+        .filter((found) => found.specifier.startsWith(".") && counts(found))
         .map(({ specifier }) => resolve(path, specifier));
       return [path, [...new Set(targets)].filter((target) => paths.has(target))];
     },
@@ -282,6 +302,34 @@ function wayTo(to: string, from: string, importers: ReadonlyMap<string, string>)
     files.unshift(at);
   }
   return [from, ...files].join(" → ");
+}
+
+/** Imports from a later group. This rule has no exception. */
+export function groupFindings(graph: ReadonlyMap<string, readonly string[]>): Finding[] {
+  const rank = (path: string): number => GROUPS.indexOf(path.split("/")[1]);
+  return [...graph].flatMap(([path, targets]) =>
+    targets.filter((target) => rank(target) > rank(path))
+      .map((target) => ({ path, line: 1, message: `imports ${target} from a later group` }))
+  );
+}
+
+/**
+ * The lines of `entry` and of all files that it imports, directly or not. Files that only an
+ * `import()` call loads are left out, and those calls are returned, so that none is added unseen.
+ */
+export function loadedBy(
+  entry: string,
+  sources: readonly { readonly path: string; readonly source: string; readonly code?: string }[],
+): { lines: number; importedLate: string[] } {
+  const graph = importGraph(sources, ({ isCall }) => !isCall);
+  const loaded = new Set([entry, ...reachedFrom(entry, graph).keys()]);
+  const own = sources.filter(({ path }) => loaded.has(path));
+  const all = importGraph(sources);
+  const late = own.flatMap(({ path }) => all.get(path) ?? []).filter((path) => !loaded.has(path));
+  return {
+    lines: own.reduce((sum, { source }) => sum + source.split("\n").length - 1, 0),
+    importedLate: [...new Set(late)].sort(),
+  };
 }
 
 /** Files that import themselves by way of others. */
