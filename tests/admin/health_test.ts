@@ -453,7 +453,12 @@ describe("members with different lines", () => {
 });
 
 describe("a check for a stop counts as skipped", () => {
-  const ALL = { ...gauge("uptime", 1), membership: "a", fitsLeader: true, isKnockedAt: true };
+  const ALL = {
+    ...gauge("uptime", 1),
+    membership: "a",
+    fitsLeader: true,
+    isTestedFromOutside: true,
+  };
   const OLD = { facts: { release: "3.4.14" }, fitsLeader: null, membership: null };
   const TERSE = { facts: { gauges: new Map() } };
   const STRANGER = gauge("synced_non_voting_followers", 1);
@@ -467,8 +472,8 @@ describe("a check for a stop counts as skipped", () => {
       { 3: { membership: null } },
       "the server.N lines of member 3",
     ],
-    ["if nobody has tried a port", { 3: { isKnockedAt: false } }, "the ports of member 3"],
-    ["not if a zkpeer tries it", { 1: PASSED, 3: { isKnockedAt: false } }, ""],
+    ["if nobody has tried a port", { 3: { isTestedFromOutside: false } }, "the ports of member 3"],
+    ["not if a zkpeer tries it", { 1: PASSED, 3: { isTestedFromOutside: false } }, ""],
     [
       "if its files are in doubt",
       { 2: tested("doubts", "files-missing") },

@@ -121,7 +121,7 @@ it("findings name the gravest flaw first, each once, and none about a member tha
 
 describe("the verdict says what was not checked", () => {
   const FILES = "can write new files";
-  const KNOCKED = { isKnockedAt: true };
+  const TESTED = { isTestedFromOutside: true };
   const ROWS = [
     ["zkpeers", [OURS, OURS, OURS], []],
     ["a member that is down", [zkpeer({ doubts: ["election 3"] }), OURS, { role: "looking" }], []],
@@ -132,7 +132,7 @@ describe("the verdict says what was not checked", () => {
       `whether member 2 ${FILES} and connect to the others`,
       "the ports and certificates of member 1",
     ]],
-    ["ports that were tried from outside", [KNOCKED, KNOCKED], [
+    ["ports that were tried from outside", [TESTED, TESTED], [
       `whether members 1, 2 ${FILES} and connect to the others`,
     ]],
     ["an open test", [OURS, zkpeer({ doubts: ["disk-fails"] })], [

@@ -37,12 +37,12 @@ for (const kind of ["server", "member"]) {
         // Those that got no handle come back, so each handle that becomes free is taken at once.
         let isOver = false;
         const strangers = [];
-        const knock = (i) => {
+        const connectOften = (i) => {
           strangers[i] = net.connect(server.clientPort, server.clientHost)
             .on("error", () => {})
-            .on("close", () => setTimeout(() => isOver || knock(i), i % 20));
+            .on("close", () => setTimeout(() => isOver || connectOften(i), i % 20));
         };
-        for (let i = 0; i < STRANGERS; i++) knock(i);
+        for (let i = 0; i < STRANGERS; i++) connectOften(i);
         try {
           const handles = `/proc/${server.pid}/fd`;
           // The runtime itself uses one or two from time to time.

@@ -7,7 +7,7 @@ import { isFault } from "../../lib/base/errors.ts";
 import type { Notification } from "../../lib/codec/records/election.ts";
 import {
   type InitialMessage,
-  isKnock,
+  isConnectionTest,
   type NotificationForm,
   readInitialMessage,
   readNotification,
@@ -60,7 +60,7 @@ export class ElectionTaps {
     const message = readInitialMessage(bytes);
     queue.push(typeof message === "number" ? bytes : bytes.subarray(message.size));
     if (typeof message === "number") return false;
-    if (!isKnock(message.sid)) this.greetings.push({ from, to, message });
+    if (!isConnectionTest(message.sid)) this.greetings.push({ from, to, message });
     return true;
   }
 

@@ -57,8 +57,8 @@ async function check(letters, sides = {}, { ownHost = null, membersUseTls, anyHo
   const found = await time.finish(withOutside(target, rows, parseMembership(lines.join(""))));
   return {
     tried: plainNetwork.dials.map(({ to }) => nameOf(to)).sort(),
-    results: found.map(({ isKnockedAt, outside }) =>
-      outside.map(({ code }) => code).join() || (isKnockedAt ? "open" : "unchecked")
+    results: found.map(({ isTestedFromOutside, outside }) =>
+      outside.map(({ code }) => code).join() || (isTestedFromOutside ? "open" : "unchecked")
     ),
   };
 }

@@ -139,7 +139,7 @@ export function statusWith(mixed: MixedEnsemble, claim: (status: Status) => bool
 const USUAL =
   /Processing \w+ command|four letter word|Accepted socket|Closed socket|Committing global session|fsync-ing|slow request/;
 /** What Java logs for one test. With SASL, it also tells of the login. */
-const KNOCK =
+const CONNECTION_TEST =
   /Received connection request|arbitrary identifier|Invalid server id|Accepted TLS|authentic|Setting authorizedID|Using DIGEST-MD5/i;
 
 /**
@@ -169,7 +169,7 @@ export async function assertUndisturbed(
   await ask();
   const lines = mixed.server(sid).log().slice(before).split("\n")
     .filter((line) => line !== "" && !USUAL.test(line));
-  assert.deepEqual(lines.filter((line) => !KNOCK.test(line)), []);
+  assert.deepEqual(lines.filter((line) => !CONNECTION_TEST.test(line)), []);
   assert.ok(lines.length <= 6 * 7, lines.join("\n")); // one more round may be due by itself
   return lines;
 }

@@ -734,7 +734,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: "nobody tries the quorum ports",
-    file: "server/peer/self_test/knock.ts",
+    file: "server/peer/self_test/test_connection.ts",
     changes: [["fault: isLost ? link : null", "fault: null"]],
     isVerdict: true,
   },

@@ -19,7 +19,7 @@ import { Input } from "../../lib/codec/bytes/input.ts";
 import { Output } from "../../lib/codec/bytes/output.ts";
 import { drawGuestId, isGuestId } from "../../lib/server/peer/guest/ids.ts";
 import { Informant } from "../../lib/server/peer/guest/informant.ts";
-import { knockAtElectionPort } from "../../lib/server/peer/self_test/knock.ts";
+import { testElectionPort } from "../../lib/server/peer/self_test/test_connection.ts";
 import { readQuorumPacket, writeQuorumPacket } from "../../lib/codec/records/quorum.ts";
 import { readFacts } from "../../lib/tools/remote/facts.ts";
 import { wordOf } from "../../lib/server/requests/words.ts";
@@ -134,10 +134,10 @@ async function renewing(leader) {
   return stage;
 }
 
-const knocks = (consults) => ([greeting]) => {
+const testsConnection = (consults) => ([greeting]) => {
   const stage = new Stage();
   const to = { host: stage.leader.host, port: ELECTION_PORT };
-  stage.wait((done) => knockAtElectionPort({ ...stage.stranger, consults }, to, 1000, done));
+  stage.wait((done) => testElectionPort({ ...stage.stranger, consults }, to, 1000, done));
   assert.ok(stage.sent.includes(greeting));
   assert.match(stage.ask(ELECTION_PORT, bytesAsText(fromHex(greeting))), /Outlook: /);
 };
@@ -308,14 +308,14 @@ const CHECKS = {
     { snapshots: "/data/lost-history-1", logs: "/data/lost-history-1", isProven: null, zxid: null },
   ]),
 
-  "knock": knocks(false),
-  "consulting knock": knocks(true),
-  "answer to a knock"([sample]) {
+  "connection test": testsConnection(false),
+  "consulting connection test": testsConnection(true),
+  "answer to a connection test"([sample]) {
     const stage = new Stage();
     const to = stage.answering(sample);
-    const { outlook } = stage.wait((done) => knockAtElectionPort(stage.stranger, to, 1000, done));
+    const { outlook } = stage.wait((done) => testElectionPort(stage.stranger, to, 1000, done));
     assert.deepEqual(outlook, FINE);
-    const answer = stage.ask(ELECTION_PORT, bytesAsText(fromHex(SAMPLES.knock[0])));
+    const answer = stage.ask(ELECTION_PORT, bytesAsText(fromHex(SAMPLES["connection test"][0])));
     const [sent, wanted] = [toHex(Uint8Array.from(answer, (c) => c.charCodeAt(0))), sample]
       .map(notificationOf).map((vote) => ({ ...vote, config: withoutNumbers(vote.config) }));
     assert.deepEqual(sent, { ...wanted, config: `${wanted.config}Client ports: N.N.N.N:N\n` });

@@ -1,5 +1,5 @@
-// The line with which a member tells its client ports in the answer to a knock (extensions.md). An
-// observer needs them, and a `server.N` line often lacks them.
+// The line with which a member tells its client ports in the answer to a connection test
+// (extensions.md). An observer needs them, and a `server.N` line often lacks them.
 
 import { type Address, addressText, isAnyHost, parseAddress } from "../../base/address.ts";
 

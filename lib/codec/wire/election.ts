@@ -18,8 +18,9 @@ export const GREETING_V2 = -65535n;
 export const NAMELESS_SID: Sid = (1n << 63n) - 1n;
 /** As this sid, a zkpeer asks another one to repeat its self-tests. */
 export const CONSULTING_SID: Sid = NAMELESS_SID - 1n;
-/** Whether a greeting with this sid only tests the port (peer/self_test/knock.ts). */
-export const isKnock = (sid: Sid): boolean => sid === NAMELESS_SID || sid === CONSULTING_SID;
+/** Whether a greeting with this sid only tests the port (peer/self_test/test_connection.ts). */
+export const isConnectionTest = (sid: Sid): boolean =>
+  sid === NAMELESS_SID || sid === CONSULTING_SID;
 /** Longest address text that Java accepts, inclusive. */
 export const ADDRESS_TEXT_MAX = 2048;
 

@@ -18,10 +18,10 @@ import { HostRandom } from "../random.ts";
 import type { SocketSecurity } from "../tls/security.ts";
 import { MemberSasl } from "../../server/peer/links/member_sasl.ts";
 import {
-  knockAtAny,
-  knockAtElectionPort,
-  type Knocked,
-} from "../../server/peer/self_test/knock.ts";
+  type ConnectionTestResult,
+  testAnyAddress,
+  testElectionPort,
+} from "../../server/peer/self_test/test_connection.ts";
 import { electionAddresses, memberSaslOptions } from "../../server/peer/settings.ts";
 import { pageOf, partsOf } from "../../tools/remote/page.ts";
 import { getPage } from "../../tools/remote/words.ts";
@@ -264,8 +264,8 @@ async function lookAt(config: Config, members: readonly Member[]): Promise<(Seen
     };
     const ports = { network: new HostNetwork(security), sasl, newClock: () => new HostClock() };
     const to = electionAddresses(config.membership, member.sid);
-    const { fault } = await new Promise<Knocked>((done) =>
-      knockAtAny(knockAtElectionPort, ports, to, ANSWER_MS, done)
+    const { fault } = await new Promise<ConnectionTestResult>((done) =>
+      testAnyAddress(testElectionPort, ports, to, ANSWER_MS, done)
     );
     const who = `server.${member.sid}`;
     if (seen.length === 0) return [`The names of ${who} were not compared: ${fault?.message}.`];

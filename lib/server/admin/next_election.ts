@@ -123,7 +123,9 @@ export function notChecked({ members }: Sight): string {
   const mute = untesting.filter((member) => voters.includes(member));
   const unreached = voters.length < 2
     ? []
-    : voters.filter((member) => !member.isKnockedAt && testersOf(member, members).length === 0);
+    : voters.filter((member) =>
+      !member.isTestedFromOutside && testersOf(member, members).length === 0
+    );
   const open = all.filter((member) => doubtsOf(member, members).length > 0);
   const parts = [
     [mute, `whether ${namesOf(mute)} can write new files and connect to the others`],

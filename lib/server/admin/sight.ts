@@ -52,7 +52,7 @@ export interface SeenMember {
   /** What was found from outside. */
   readonly outside: readonly SeenFlaw[];
   /** Its ports for members were tried from outside. */
-  readonly isKnockedAt: boolean;
+  readonly isTestedFromOutside: boolean;
 }
 
 /** Where other members reach a member. */

@@ -90,7 +90,7 @@ export function* skippedChecks(
   }
   yield* about(
     "the ports",
-    others.filter((one) => !one.isKnockedAt && testersOf(one, members).length === 0),
+    others.filter((one) => !one.isTestedFromOutside && testersOf(one, members).length === 0),
     "ask on a member's machine",
   );
   // A member with missing files would come back with less than it has acknowledged.

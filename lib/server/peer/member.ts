@@ -47,7 +47,7 @@ import { whyStay } from "./self_test/stepping_down.ts";
 import { SilenceWatch } from "./silence_watch.ts";
 import { StepDown, type SteppingMember } from "./step_down.ts";
 import { VoterTests } from "./self_test/voter.ts";
-import type { KnockPorts } from "./self_test/knock.ts";
+import type { ConnectionTestPorts } from "./self_test/test_connection.ts";
 import {
   bindAddresses,
   electionAddresses,
@@ -107,7 +107,7 @@ export class EnsembleMember implements MemberContext, Succession, TestedMember, 
   readonly #port: QuorumPort;
   readonly #tests: SelfTest;
   /** Each user adds its clock: the self-tests keep real time when a test moves the others. */
-  readonly #knockPorts: Omit<KnockPorts, "newClock">;
+  readonly #connectionTestPorts: Omit<ConnectionTestPorts, "newClock">;
   readonly #candidacy: Candidacy;
   /** For how many looks of the self-test this leader has stayed although its flush hangs. */
   #stays = 0;
@@ -171,7 +171,7 @@ export class EnsembleMember implements MemberContext, Succession, TestedMember, 
     this.#clock = context.newClock();
     this.stepDown = new StepDown(this, context.newClock());
     this.#tests = ports.tests;
-    this.#knockPorts = { network, sasl };
+    this.#connectionTestPorts = { network, sasl };
     this.#startedAt = this.#clock.now();
     this.#room = new DiskRoom(context.replica.store, note);
     this.#port = new QuorumPort(network, context.newClock(), note);
@@ -219,7 +219,7 @@ export class EnsembleMember implements MemberContext, Succession, TestedMember, 
           const isOldReign = leader === this.#served?.leader && epoch === this.#served.peerEpoch;
           if (isOldReign && this.current.role === null) context.replica.hold?.othersFollowOn();
         },
-        knocked: (isConsulted) => {
+        connectionTested: (isConsulted) => {
           if (isConsulted) this.#tests.renew(0);
           return outlookLine(this.#tests.outlook);
         },
@@ -280,7 +280,7 @@ export class EnsembleMember implements MemberContext, Succession, TestedMember, 
   newTests(sid: Sid, newClock: () => Clock): VoterTests {
     return new VoterTests(
       sid,
-      { ...this.#knockPorts, newClock },
+      { ...this.#connectionTestPorts, newClock },
       {
         election: () => this.#electionAddresses(sid),
         // While this member looks, it does not know who leads.

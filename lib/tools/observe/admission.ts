@@ -14,7 +14,7 @@ import type { Millis } from "../../base/time.ts";
 import type { Trace } from "../../base/trace.ts";
 import type { Config } from "../../server/config/config.ts";
 import type { Clearance, Guest } from "../../server/peer/guest/guest.ts";
-import type { Knocked } from "../../server/peer/self_test/knock.ts";
+import type { ConnectionTestResult } from "../../server/peer/self_test/test_connection.ts";
 import { authOptions } from "../../server/peer/settings.ts";
 import { type AnonymousPorts, type Answerer, readAnonymously } from "../remote/anonymous_read.ts";
 import { pause } from "../remote/remote.ts";
@@ -48,7 +48,7 @@ export class Admission {
   readonly #ports: AnonymousPorts;
   readonly #options: AdmissionOptions;
   readonly #warnings = new Rarely(REPEAT_WARNING_MS);
-  /** The members that do not answer a knock. Java logs each one. */
+  /** The members that do not answer a connection test. Java logs each one. */
   readonly #mute = new Set<Sid>();
   /** The session of the latest read. */
   #awaited: { readonly session: SessionId; seen(): void } | null = null;
@@ -144,9 +144,11 @@ export class Admission {
     yield* portAt(secureClientPortAddress, hosts[0], secureClientPort);
     for (const sid of new Set(members.map(({ sid }) => sid))) {
       if (!guest.membership.members.has(sid) || this.#mute.has(sid)) continue;
-      const knocked = await new Promise<Knocked>((done) => guest.knock(sid, done));
-      if (knocked.isSeen && knocked.outlook === null) this.#mute.add(sid);
-      yield* knocked.clientPorts;
+      const result = await new Promise<ConnectionTestResult>((done) =>
+        guest.testConnection(sid, done)
+      );
+      if (result.isSeen && result.outlook === null) this.#mute.add(sid);
+      yield* result.clientPorts;
     }
     if (clientPort !== null || secureClientPort !== null) return;
     const port = this.#options.servers.at(0)?.port ?? USUAL_PORTS.client;

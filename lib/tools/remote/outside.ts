@@ -17,12 +17,12 @@ import { Fault, plainReason } from "../../base/errors.ts";
 import type { Millis } from "../../base/time.ts";
 import type { Membership } from "../../server/config/dynamic_config.ts";
 import {
-  knockAtAny,
-  knockAtElectionPort,
-  knockAtQuorumPort,
-  type Knocked,
-  type KnockPorts,
-} from "../../server/peer/self_test/knock.ts";
+  type ConnectionTestPorts,
+  type ConnectionTestResult,
+  testAnyAddress,
+  testElectionPort,
+  testQuorumPort,
+} from "../../server/peer/self_test/test_connection.ts";
 import { certificateIn, clientHello } from "../../server/tls/hello.ts";
 import { livesOf } from "../../server/tls/stores.ts";
 import type { Probe } from "./probe.ts";
@@ -87,7 +87,7 @@ export async function withOutside<Row extends SeenMember & { readonly probe: Pro
     const flaws = isAdmitted ? usual : null;
     return {
       ...row,
-      isKnockedAt: flaws !== null,
+      isTestedFromOutside: flaws !== null,
       outside: [...row.outside, ...flaws ?? [], ...more],
     };
   });
@@ -95,7 +95,7 @@ export async function withOutside<Row extends SeenMember & { readonly probe: Pro
 
 const isUnreachable = ({ code }: Flaw): boolean => code === "port-closed";
 
-const plainPorts = ({ plainNetwork, newClock }: Target): KnockPorts => ({
+const plainPorts = ({ plainNetwork, newClock }: Target): ConnectionTestPorts => ({
   network: plainNetwork,
   newClock,
   sasl: null,
@@ -121,11 +121,11 @@ async function check(
   ports: readonly Address[],
 ): Promise<Flaw[]> {
   if (ports.length === 0) return [];
-  const knock = kind === "election" ? knockAtElectionPort : knockAtQuorumPort;
+  const testConnection = kind === "election" ? testElectionPort : testQuorumPort;
   let why = "";
   for (const within of TRIES) {
-    const { fault, isSeen } = await new Promise<Knocked>((done) =>
-      knockAtAny(knock, plainPorts(target), ports, within, done)
+    const { fault, isSeen } = await new Promise<ConnectionTestResult>((done) =>
+      testAnyAddress(testConnection, plainPorts(target), ports, within, done)
     );
     // We have no keys and no login, so a member may close the connection in any way.
     if (fault === null || (isSeen && fault.code !== "TIMEOUT")) return [];

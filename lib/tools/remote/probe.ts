@@ -227,7 +227,7 @@ export function unknownMember(
   const unseen = {
     isLagging: false,
     isAhead: false,
-    isKnockedAt: false,
+    isTestedFromOutside: false,
     outlook: null,
     outside: [],
   };

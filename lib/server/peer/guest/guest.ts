@@ -27,7 +27,11 @@ import type { ElectionPorts } from "../links/election.ts";
 import type { MemberHandler } from "../member.ts";
 import { LearnerRole, type LearnerRoleOptions } from "../roles/learner.ts";
 import type { LearnerContext, Role, RoleContext } from "../roles/role.ts";
-import { knockAtAny, knockAtElectionPort, type Knocked } from "../self_test/knock.ts";
+import {
+  type ConnectionTestResult,
+  testAnyAddress,
+  testElectionPort,
+} from "../self_test/test_connection.ts";
 import { electionAddresses, learnerRoleOptions } from "../settings.ts";
 import { differences, isWith, misnumbered, toldMembership } from "./answers.ts";
 import { CATCH_UP_MAX, weighGap } from "./gap.ts";
@@ -190,11 +194,11 @@ export class Guest implements LearnerContext, Succession {
   }
 
   /** Tries a member's election port. A zkpeer answers with facts about itself. */
-  knock(sid: Sid, done: (result: Knocked) => void): void {
+  testConnection(sid: Sid, done: (result: ConnectionTestResult) => void): void {
     const { network, sasl = null, newClock } = this.#ports;
     const addresses = electionAddresses(this.#membership, sid);
     const within = this.#config.electionConnectTimeoutMs;
-    knockAtAny(knockAtElectionPort, { network, sasl, newClock }, addresses, within, done);
+    testAnyAddress(testElectionPort, { network, sasl, newClock }, addresses, within, done);
   }
 
   /** Leaves the leader at once, and looks for one again. */

@@ -19,7 +19,7 @@ import {
   formFor,
   GREETING_V1,
   GREETING_V2,
-  isKnock,
+  isConnectionTest,
   type NotificationForm,
   notificationFrame,
   readInitialMessage,
@@ -68,7 +68,7 @@ export interface ElectionServiceOptions extends ElectionOptions, ElectionPlace {
   readonly helloWithinMs: Millis;
   /** How often to try to bind; 0: without end (`electionPortBindRetry`). */
   readonly bindTries: number;
-  /** To tell in the answer to a knock. */
+  /** To tell in the answer to a connection test. */
   readonly clientPorts?: readonly Address[];
   readonly keepAlive: boolean;
 }
@@ -86,8 +86,8 @@ export interface ElectionServiceHandler {
   heardLooking?(sid: Sid): void;
   /** A server has said that it is with this leader, in this epoch. */
   heardSettled?(leader: Sid, epoch: Epoch): void;
-  /** The answer to a member that tests this port (self_test/knock.ts). */
-  knocked?(isConsulted: boolean): string;
+  /** The answer to a member that tests this port (self_test/test_connection.ts). */
+  connectionTested?(isConsulted: boolean): string;
   /** The listener could not be bound (exit code 14). */
   fatal(fault: Fault): void;
 }
@@ -383,8 +383,9 @@ export class ElectionService {
       ended: () => {
         // A test without SASL sends nothing after its greeting.
         const sid = this.#wires.get(id)?.greeting?.message.sid ?? 0n;
-        if (isKnock(sid) && this.#sasl?.isRequired === false) this.#answerKnock(id, link, sid);
-        else link.end();
+        if (isConnectionTest(sid) && this.#sasl?.isRequired === false) {
+          this.#answerConnectionTest(id, link, sid);
+        } else link.end();
       },
       closed: (why) => {
         const wire = this.#wires.get(id);
@@ -447,9 +448,9 @@ export class ElectionService {
     return this.#authenticated(id, wire, wire.greeting);
   }
 
-  #answerKnock(id: LinkId, link: Link, sid: Sid): void {
+  #answerConnectionTest(id: LinkId, link: Link, sid: Sid): void {
     this.#wires.delete(id);
-    const answer = this.#handler.knocked?.(sid === CONSULTING_SID);
+    const answer = this.#handler.connectionTested?.(sid === CONSULTING_SID);
     if (answer !== undefined) {
       const config = answer + clientPortsLine(this.#options.clientPorts ?? []);
       link.write(notificationFrame({ ...NO_VOTE, config }, 44));
@@ -460,8 +461,8 @@ export class ElectionService {
 
   /** False: it was only a test. */
   #introduced(id: LinkId, wire: Wire, greeting: Greeting): boolean {
-    if (isKnock(greeting.sid)) {
-      this.#answerKnock(id, wire.link, greeting.sid);
+    if (isConnectionTest(greeting.sid)) {
+      this.#answerConnectionTest(id, wire.link, greeting.sid);
       return false;
     }
     if (greeting.sid === this.#options.sid) this.#tellTwin(wire.link);

@@ -8,7 +8,7 @@ import type { Millis } from "../../../base/time.ts";
 import type { Config, Membership } from "../../config/config.ts";
 import type { Closable } from "../../../ports.ts";
 import { electionAddresses } from "../settings.ts";
-import { knockAtAny, knockAtElectionPort, type KnockPorts } from "./knock.ts";
+import { type ConnectionTestPorts, testAnyAddress, testElectionPort } from "./test_connection.ts";
 
 /** A Java member logs each visit, so a stranger that keeps calling causes only one in this time. */
 const GAP: Millis = 10_000;
@@ -16,14 +16,18 @@ const GAP: Millis = 10_000;
 type VisitOptions = Pick<Config, "sid" | "electionConnectTimeoutMs">;
 
 export class Visits {
-  readonly #ports: KnockPorts;
+  readonly #ports: ConnectionTestPorts;
   readonly #options: VisitOptions;
   readonly #memberships: () => readonly Membership[];
   readonly #callers = new Rarely(GAP);
   readonly #open = new Map<Sid, Closable>();
   #isStopped = false;
 
-  constructor(ports: KnockPorts, options: VisitOptions, memberships: () => readonly Membership[]) {
+  constructor(
+    ports: ConnectionTestPorts,
+    options: VisitOptions,
+    memberships: () => readonly Membership[],
+  ) {
     this.#ports = ports;
     this.#options = options;
     this.#memberships = memberships;
@@ -42,7 +46,7 @@ export class Visits {
       this.#open.get(sid)?.close();
       const to = electionAddresses(membership, sid);
       const ended = (): void => void this.#open.delete(sid);
-      this.#open.set(sid, knockAtAny(knockAtElectionPort, this.#ports, to, within, ended));
+      this.#open.set(sid, testAnyAddress(testElectionPort, this.#ports, to, within, ended));
     }
   }
 

@@ -7,7 +7,12 @@ import { plainReason } from "../../../base/errors.ts";
 import type { Sid } from "../../../base/ids.ts";
 import type { Instant, Millis } from "../../../base/time.ts";
 import type { Clock } from "../../../ports.ts";
-import { knockAtAny, knockAtElectionPort, knockAtQuorumPort, type KnockPorts } from "./knock.ts";
+import {
+  type ConnectionTestPorts,
+  testAnyAddress,
+  testElectionPort,
+  testQuorumPort,
+} from "./test_connection.ts";
 import { EVERY, Routine, type Test } from "./routine.ts";
 
 /** The pause after a test that the other member has logged. */
@@ -31,7 +36,7 @@ export class VoterTests {
   /** It has accepted the latest test without an answer. */
   isMute = false;
   readonly #sid: Sid;
-  readonly #ports: KnockPorts;
+  readonly #ports: ConnectionTestPorts;
   readonly #clock: Clock;
   readonly #place: VoterPlace;
   /** Its process has answered before. If it is mute now, it refuses our certificate. */
@@ -41,7 +46,7 @@ export class VoterTests {
   #consults = false;
   #consultedAt: Millis = -Infinity;
 
-  constructor(sid: Sid, ports: KnockPorts, place: VoterPlace) {
+  constructor(sid: Sid, ports: ConnectionTestPorts, place: VoterPlace) {
     this.#sid = sid;
     this.#ports = ports;
     this.#clock = ports.newClock();
@@ -83,7 +88,7 @@ export class VoterTests {
       const ports = { ...this.#ports, consults: this.#consults && this.#answers };
       this.#consults = false;
       const began = this.#clock.now().mono;
-      return knockAtAny(knockAtElectionPort, ports, to, within, (result) => {
+      return testAnyAddress(testElectionPort, ports, to, within, (result) => {
         const { fault, isSeen, outlook } = result;
         this.outlook = outlook;
         if (ports.consults && outlook !== null) this.#consultedAt = began;
@@ -107,7 +112,7 @@ export class VoterTests {
     const run: Test["run"] = (done, failures) => {
       const [to, within] = [this.#place.quorum(), this.#within(failures)];
       if (to.length === 0) return done({ flaw: null });
-      return knockAtAny(knockAtQuorumPort, this.#ports, to, within, ({ fault }) => {
+      return testAnyAddress(testQuorumPort, this.#ports, to, within, ({ fault }) => {
         done({ flaw: fault && { ...about, why: plainReason(fault) } });
       });
     };

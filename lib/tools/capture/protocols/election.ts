@@ -8,7 +8,7 @@ import {
   ADDRESS_TEXT_MAX,
   GREETING_V1,
   GREETING_V2,
-  isKnock,
+  isConnectionTest,
   readInitialMessage,
   readNotification,
 } from "../../../codec/wire/election.ts";
@@ -44,7 +44,7 @@ export const election: ProtocolDefinition = {
     role: "client",
     why: "a server id alone, on an election port",
     matches: (bytes) =>
-      bytes.length === SID_SIZE && (i32(bytes, 0) === 0 || isKnock(i64(bytes, 0))),
+      bytes.length === SID_SIZE && (i32(bytes, 0) === 0 || isConnectionTest(i64(bytes, 0))),
     services: ["election"],
     isWhole: true,
   },
@@ -125,7 +125,7 @@ export class ElectionConversation extends FramedConversation {
   /** The greeting of the side that dialled is still to come. */
   #wantsGreeting: boolean;
   /** A zkpeer only tests the port: neither the sid nor the answer says anything about an election. */
-  #isKnock = false;
+  #isConnectionTest = false;
 
   constructor(opening: Opening) {
     super(opening);
@@ -173,15 +173,15 @@ export class ElectionConversation extends FramedConversation {
 
   /** A dialler with the lower id sends only its greeting, and waits to be dialled. */
   get expectsAnswer(): boolean {
-    return this.conn.messages > 1 && !this.#isKnock;
+    return this.conn.messages > 1 && !this.#isConnectionTest;
   }
 
   #greeting(piece: Piece): void {
     const { side, bytes, start, end } = piece;
     const { members } = this.state;
     const sid = i64(bytes, start) >= 0n ? i64(bytes, start) : i64(bytes, start + SID_SIZE);
-    this.#isKnock = isKnock(sid);
-    if (end - start >= SID_SIZE && !this.#isKnock) {
+    this.#isConnectionTest = isConnectionTest(sid);
+    if (end - start >= SID_SIZE && !this.#isConnectionTest) {
       this.conn.sids[side] = sid;
       members.greeted(this.conn.names[side], sid);
     }
@@ -193,7 +193,7 @@ export class ElectionConversation extends FramedConversation {
           const names = greeting.addresses.map(addressText);
           for (const name of names) members.listens(name, sid);
           note = names.length === 0 ? `from ${sid}` : `from ${sid} at ${names.join(", ")}`;
-          if (this.#isKnock) note = "a test of this port";
+          if (this.#isConnectionTest) note = "a test of this port";
           else this.#handler.greeted(this.conn, sid, names, piece.time);
         }
       } catch (error) {
@@ -216,11 +216,13 @@ export class ElectionConversation extends FramedConversation {
 
   #notification(piece: Piece): void {
     const { side, bytes, start, end, time } = piece;
-    if (!this.#isKnock && piece.unsent === 0) this.state.counter?.notification(this.conn, time);
+    if (!this.#isConnectionTest && piece.unsent === 0) {
+      this.state.counter?.notification(this.conn, time);
+    }
     let name = "(malformed)";
     let note = "";
     let zxid: bigint | null = null;
-    if (this.#isKnock) [name, note] = ["answer", "the results of its self-tests"];
+    if (this.#isConnectionTest) [name, note] = ["answer", "the results of its self-tests"];
     else if (piece.lost > 0) {
       name = end - start >= 8 ? STATE_NAMES.get(i32(bytes, start + 4)) ?? "(cut)" : "(cut)";
     } else {

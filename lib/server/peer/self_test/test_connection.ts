@@ -24,7 +24,7 @@ const ANSWER: Millis = 500;
 const TEXT_AT = 48;
 const ANSWER_MAX = 256 << 10;
 
-export interface KnockPorts {
+export interface ConnectionTestPorts {
   /** Without SASL: the election port has the exchange after the greeting. */
   readonly network: Network;
   readonly sasl: MemberSasl | null;
@@ -33,7 +33,7 @@ export interface KnockPorts {
   newClock(): Clock;
 }
 
-export interface Knocked {
+export interface ConnectionTestResult {
   /** Null: it has passed. */
   readonly fault: Fault | null;
   /** The other member has seen the connection, and may have logged it. */
@@ -44,16 +44,16 @@ export interface Knocked {
   readonly clientPorts: readonly Address[];
 }
 
-export type Knock = (
-  ports: KnockPorts,
+export type ConnectionTest = (
+  ports: ConnectionTestPorts,
   to: Address,
   within: Millis,
-  done: (result: Knocked) => void,
+  done: (result: ConnectionTestResult) => void,
 ) => Closable;
 
 const UNSEEN = { isSeen: false, outlook: null, certificateLives: [], clientPorts: [] } as const;
 
-export const knockAtElectionPort: Knock = (ports, to, within, done) => {
+export const testElectionPort: ConnectionTest = (ports, to, within, done) => {
   let step = ports.network.dial(to, within, (link) => {
     if (link instanceof Fault) {
       // The certificate of a server is judged after it has accepted the connection.
@@ -124,7 +124,7 @@ function awaitClose(
 const NO_WAY: readonly unknown[] = ["EHOSTUNREACH", "ENETUNREACH", "EPERM", "EACCES"];
 
 /** Only a leader listens on its quorum port. A refusal shows that packets get there and back. */
-export const knockAtQuorumPort: Knock = ({ network }, to, within, done) =>
+export const testQuorumPort: ConnectionTest = ({ network }, to, within, done) =>
   network.dial(to, within, (link) => {
     if (!(link instanceof Fault)) link.destroy();
     const isLost = link instanceof Fault &&
@@ -133,16 +133,16 @@ export const knockAtQuorumPort: Knock = ({ network }, to, within, done) =>
   });
 
 /** A member may have several addresses, and one is enough (quorum.md 1.9). */
-export function knockAtAny(
-  knock: Knock,
-  ports: KnockPorts,
+export function testAnyAddress(
+  testConnection: ConnectionTest,
+  ports: ConnectionTestPorts,
   [first, ...others]: readonly Address[],
   within: Millis,
-  done: (result: Knocked) => void,
+  done: (result: ConnectionTestResult) => void,
 ): Closable {
-  let step = knock(ports, first, within, (result) => {
+  let step = testConnection(ports, first, within, (result) => {
     if (result.fault === null || others.length === 0) done(result);
-    else step = knockAtAny(knock, ports, others, within, done);
+    else step = testAnyAddress(testConnection, ports, others, within, done);
   });
   return { close: () => step.close() };
 }
