@@ -12,7 +12,7 @@ import { bytes } from "../support/data/tree_txns.ts";
 
 const ROOM = snapshotBytes(treeAfter([])) + (1 << 20);
 const LOG_BYTES = 1000;
-const SNAPSHOT_STEPS = "strangers folders probe close snapshot";
+const SNAPSHOT_STEPS = "foreign folders probe close snapshot";
 
 function neededOf(name) {
   const kind = name.endsWith("Epoch") ? "epoch" : name.split(".")[0];
@@ -36,8 +36,8 @@ class Server {
     epochs: { writeAgain: (name, epoch, done) => this.step(`${name}=${epoch}`, done, name) },
   };
   store = {
-    strangers: {
-      find: (_disk, _dirs, spoiled) => (this.stepNow("strangers"), this.stranger?.(spoiled)),
+    foreignFiles: {
+      find: (_disk, _dirs, spoiled) => (this.stepNow("foreign"), this.foreignFile?.(spoiled)),
       seenWhole: () => this.seenWhole++,
     },
     history: () => this.history,
@@ -122,7 +122,7 @@ describe("a server writes", () => {
     [
       "myid first, and the epochs and the pair last",
       "pair currentEpoch acceptedEpoch log.8 myid",
-      "strangers folders myid probe close snapshot trim=9 acceptedEpoch=4 currentEpoch=3 pair",
+      "foreign folders myid probe close snapshot trim=9 acceptedEpoch=4 currentEpoch=3 pair",
     ],
   ];
   for (const [what, missing, steps] of ROWS) {
@@ -193,7 +193,7 @@ describe("a look", () => {
 });
 
 describe("the room for a snapshot", () => {
-  const [WRITES, REFUSES] = [`${SNAPSHOT_STEPS} trim=9`, "strangers folders pause"];
+  const [WRITES, REFUSES] = [`${SNAPSHOT_STEPS} trim=9`, "foreign folders pause"];
   const UNPROBED = WRITES.replace("probe ", "");
   const ROWS = [
     ["is assumed if the disk does not tell", "log.3", null, WRITES],
@@ -221,7 +221,7 @@ describe("an attempt", () => {
   for (const step of STEPS.split(" ")) {
     it(`ends when the step ${step} fails, and pauses the log`, () => {
       const server = Object.assign(new Server(ALL), { outcomes: { [step]: DISK_FAULT } });
-      assert.equal(server.look(), `strangers ${STEPS.split(step)[0]}${step} pause`);
+      assert.equal(server.look(), `foreign ${STEPS.split(step)[0]}${step} pause`);
       assert.deepEqual([server.lines(), server.seenWhole], ["warn store, error store", 0]);
       assert.deepEqual([server.keeper.isLogPaused, server.calls.length], [true, 2]);
       assert.match(server.keeper.problem, /cannot write them anew: input\/output error$/);
@@ -230,14 +230,14 @@ describe("an attempt", () => {
 
   it("writes nothing over another's data, and names that file only in the log", () => {
     const server = new Server("log.3");
-    server.stranger = ([path]) => ({ path });
-    assert.equal(server.look(), "strangers pause");
+    server.foreignFile = ([path]) => ({ path });
+    assert.equal(server.look(), "foreign pause");
     assert.match(server.notes[1].why, /did not write \(\/d\/log\.3\); a restart begins/);
     assert.match(server.keeper.problem, /: the folder has data that this server did not write$/);
   });
 
   it("goes on if it cannot look for another's data", () => {
-    const server = Object.assign(new Server("log.3"), { outcomes: { strangers: DISK_FAULT } });
+    const server = Object.assign(new Server("log.3"), { outcomes: { foreign: DISK_FAULT } });
     assert.equal(server.look(), `${SNAPSHOT_STEPS} trim=9`);
   });
 
@@ -261,7 +261,7 @@ describe("an attempt", () => {
     ]]);
     assert.match(server.keeper.problem, /: no room for a file here$/);
     server.outcomes = {};
-    assert.equal(server.look(), "strangers folders probe resume close snapshot trim=9");
+    assert.equal(server.look(), "foreign folders probe resume close snapshot trim=9");
     assert.deepEqual([server.lines(), server.keeper.isLogPaused], ["info store", false]);
   });
 
@@ -277,7 +277,7 @@ describe("an attempt", () => {
     const { keeper, history: { tree } } = server;
     tree.lastZxid = 7n;
     assert.equal(keeper.awaitsTree, false);
-    assert.deepEqual([server.look(), server.calls], ["strangers folders probe close", ["looked"]]);
+    assert.deepEqual([server.look(), server.calls], ["foreign folders probe close", ["looked"]]);
     tree.lastZxid = 8n;
     keeper.goOn();
     assert.deepEqual([server.settle(), keeper.awaitsTree], ["", true]);
@@ -314,7 +314,7 @@ describe("after a failure", () => {
   it("a hole in the logs is mended even if no log is needed any more", () => {
     const server = failed("log.3");
     assert.equal(server.keeper.areLogsBroken, true);
-    assert.equal(server.look(), "strangers folders probe resume close snapshot trim=9");
+    assert.equal(server.look(), "foreign folders probe resume close snapshot trim=9");
   });
 
   it("a leader's data ends that need, and the attempt", () => {

@@ -31,7 +31,7 @@ export const AREAS: readonly (readonly [sources: string[], tests: string[]])[] =
   ]],
   [["server/store/emptiness.ts", "server/store/mark.ts"], ["store/mark", "peer/lost_files"]],
   [
-    ["needed_files", "file_keeper", "strangers"].map((name) => `server/store/${name}.ts`),
+    ["needed_files", "file_keeper", "foreign_files"].map((name) => `server/store/${name}.ts`),
     ["peer/removed_files"],
   ],
   [["server/store/mend.ts"], ["store/survey", "store/recovery"]],

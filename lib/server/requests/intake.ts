@@ -29,7 +29,7 @@ import { LOCAL, type Request } from "./request.ts";
 import { SaslExchanges } from "./sasl.ts";
 import type { ServerState } from "./state.ts";
 import type { Tally } from "./stats.ts";
-import { strangerBy } from "./strangers.ts";
+import { otherProtocolOf } from "./other_protocols.ts";
 import { wordOf } from "./words.ts";
 
 const HEADER_SIZE = 8;
@@ -57,7 +57,7 @@ export class Intake {
   readonly #throttledOps: Tally;
   readonly #throttledFor: Tally;
   readonly #largeRejected: Tally;
-  readonly #strangers = new Rarely(60_000);
+  readonly #otherProtocols = new Rarely(60_000);
 
   constructor(state: ServerState, handshake: Handshake, reads: Reads, locals: LocalSessions) {
     this.#state = state;
@@ -214,11 +214,11 @@ export class Intake {
   #badLength(conn: Connection, fault: unknown): void {
     if (!isFault(fault)) throw fault;
     const { length } = fault.detail;
-    const stranger = conn.state === "fresh" && typeof length === "number"
-      ? strangerBy(length)
+    const protocol = conn.state === "fresh" && typeof length === "number"
+      ? otherProtocolOf(length)
       : null;
-    if (stranger !== null) {
-      this.#tellStranger(conn, stranger);
+    if (protocol !== null) {
+      this.#logOtherProtocol(conn, protocol);
       return this.#state.close(conn);
     }
     const text = `Len error: ${fault.message}`;
@@ -232,9 +232,9 @@ export class Intake {
     this.#state.close(conn);
   }
 
-  #tellStranger(conn: Connection, what: string): void {
+  #logOtherProtocol(conn: Connection, what: string): void {
     const { host } = conn.client;
-    const times = this.#strangers.happened(`${what} ${host}`, this.#state.mono);
+    const times = this.#otherProtocols.happened(`${what} ${host}`, this.#state.mono);
     if (times === 0) return;
     const text = `${what} came to the client port; the connection was closed`;
     this.#state.note("info", "server", text, { from: host, times });

@@ -1,7 +1,7 @@
 // Writes the files anew that a start needs, when somebody has taken them from a running server
 // (needed_files.ts). The tree in memory is then the only whole copy, so no failure here is final.
 //
-//   strangers? --> folders, myid --> room? --> close the log --> snapshot --> set aside --> epochs
+//   foreign files? -> folders, myid -> room? -> close the log -> snapshot -> set aside -> epochs
 //
 // The order makes a crash in between harmless or loud. A new log after a hole makes a start refuse.
 // The epochs come last, because a member with a new epoch and an old tree could win an election.
@@ -23,7 +23,7 @@ import type { StorePorts } from "./options.ts";
 import { filesBeside, setAside } from "./set_aside.ts";
 import type { SnapshotDone } from "./snapshot/snapshots.ts";
 import { snapshotBytes } from "./space_watch.ts";
-import type { Strangers } from "./strangers.ts";
+import type { ForeignFiles } from "./foreign_files.ts";
 
 export const FILES_GONE = "files that a start needs were removed or replaced; writing them anew";
 export const FILES_WRITTEN = "the files that a start needs are on the disk again";
@@ -47,7 +47,7 @@ export interface History {
 }
 
 export interface KeptStore {
-  readonly strangers: Strangers;
+  readonly foreignFiles: ForeignFiles;
   /** Null while there is none, while it is replaced or truncated, and after the disk has failed. */
   history(): History | null;
   /** Creates and locks the folders. Faults: DATA_DIR. */
@@ -77,7 +77,9 @@ export class FileKeeper {
   readonly #store: KeptStore;
   /** What the latest look has found. */
   #missing: readonly Needed[] = [];
-  /** The older logs have a hole or a stranger among them, even if a later snapshot needs none. */
+  /**
+   * The older logs have a hole or a foreign file among them, even if a later snapshot needs none.
+   */
   #areLogsBroken = false;
   #attempt: Attempt | null = null;
   #attempts = 0;
@@ -183,7 +185,7 @@ export class FileKeeper {
       const history = this.#store.history();
       if (history === null || round !== this.#round) return done(null);
       this.#found(missing);
-      if (this.#missing.length === 0 && listing) this.#store.strangers.seenWhole(listing, dirs);
+      if (this.#missing.length === 0 && listing) this.#store.foreignFiles.seenWhole(listing, dirs);
       done(history);
     });
   }
@@ -213,7 +215,7 @@ export class FileKeeper {
     const steps = [
       ...needsSnapshot
         ? [
-          this.#refuseStrangers,
+          this.#refuseForeignFiles,
           this.#claimFolders,
           this.#findRoom,
           this.#closeLog,
@@ -254,9 +256,9 @@ export class FileKeeper {
 
   // ---- the steps ----------------------------------------------------------------------------------
 
-  readonly #refuseStrangers: Step = ({ dirs, missing }, done) => {
+  readonly #refuseForeignFiles: Step = ({ dirs, missing }, done) => {
     const spoiled = missing.map(({ path }) => path);
-    const file = orFault(() => this.#store.strangers.find(this.#ports.disk, dirs, spoiled));
+    const file = orFault(() => this.#store.foreignFiles.find(this.#ports.disk, dirs, spoiled));
     // The next step says what is wrong with a folder that cannot be read.
     if (file === undefined || isFault(file)) return done(null);
     const claim = "the folder has data that this server did not write";

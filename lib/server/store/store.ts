@@ -49,7 +49,7 @@ import { wholeSnapshots } from "./snapshot/reader.ts";
 import { type SnapshotInfo, SnapshotWriter } from "./snapshot/writer.ts";
 import { type SnapshotDone, Snapshots } from "./snapshot/snapshots.ts";
 import { snapshotBytes, SpaceWatch } from "./space_watch.ts";
-import { Strangers } from "./strangers.ts";
+import { ForeignFiles } from "./foreign_files.ts";
 
 export type { DiskLog } from "./log/disk_log.ts";
 export type { EpochName, Epochs } from "./epochs.ts";
@@ -139,7 +139,7 @@ export class Store {
   readonly #space: SpaceWatch;
   readonly #snapshots: Snapshots;
   readonly #needed: NeededFiles;
-  readonly #strangers: Strangers;
+  readonly #foreignFiles: ForeignFiles;
   readonly #marker: Marker;
   /** Whether this member has lost logs and is not synced yet, and whether its mark says so. */
   #behind: "no" | "unmarked" | "marked" = "no";
@@ -177,11 +177,11 @@ export class Store {
       () => this.#opened?.commit.path ?? null,
       () => this.emptiness.pair,
     );
-    this.#strangers = new Strangers((dir) => handler.hasLock?.(dir) ?? true);
+    this.#foreignFiles = new ForeignFiles((dir) => handler.hasLock?.(dir) ?? true);
     const by = options.mode === "quorum" && !options.isGuest ? "member" : "standalone";
     this.#marker = new Marker(ports.disk, { snapshots, logs }, by, ports.note);
     this.keeper = new FileKeeper(ports, this.#needed, {
-      strangers: this.#strangers,
+      foreignFiles: this.#foreignFiles,
       history: () => this.#history(),
       claimFolders: () => this.#claimFolders(),
       takeSnapshot: (done) => this.takeSnapshot(true, done),
@@ -191,7 +191,7 @@ export class Store {
     });
     this.lostHistories = new LostHistories(ports.disk, { snapshots, logs }, ports.note);
     this.#snapshots.onBegun = (zxid) =>
-      this.#strangers.writes(join(snapshots, this.#snapshotName(zxid)));
+      this.#foreignFiles.writes(join(snapshots, this.#snapshotName(zxid)));
     this.#snapshots.onTaken = (snapshot, millis, tail) => {
       this.#needed.snapshotTaken({ ...snapshot, tail }, snapshot.zxid);
       this.#lastSnapshotTime = ports.clock.now().wall;
@@ -265,7 +265,7 @@ export class Store {
     const first = this.#snapshots.last = this.#firstSnapshot(dirs, recovered);
     this.#lastSnapshotTime = first && (this.#ports.fileTime?.(first.path) ?? null);
     this.#needed.recovered(first, recovered.logs);
-    this.#strangers.seenWhole(disk, dirs);
+    this.#foreignFiles.seenWhole(disk, dirs);
     this.#isInFlux = false;
     this.lostHistories.lookNow();
     note("info", "store", "the data directory was read", {
@@ -314,7 +314,7 @@ export class Store {
    * mounted late. If so, it locks them again. Waits for the disk. Faults: DISK, DATA_DIR.
    */
   claimLateFiles(): boolean {
-    if (this.#strangers.find(this.#ports.disk, this.dirs, []) === undefined) return false;
+    if (this.#foreignFiles.find(this.#ports.disk, this.dirs, []) === undefined) return false;
     this.#handler.lockAgain?.();
     return true;
   }
@@ -770,7 +770,7 @@ export class Store {
       },
       failed: (fault) => this.#fail(fault),
       whenAllowed: (go) => this.#whenAllowed(go),
-      begins: (path) => this.#strangers.writes(path),
+      begins: (path) => this.#foreignFiles.writes(path),
       logged: (end) => {
         this.#needed.logged(end);
         if (end.path === this.#newestLog?.path) return;

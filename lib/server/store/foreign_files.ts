@@ -14,7 +14,7 @@ type Lister = Pick<ReadingDisk, "list">;
 /** Files that a listing lacks are either newer than it, or were never finished. */
 const UNSEEN_MAX = 100;
 
-export class Strangers {
+export class ForeignFiles {
   readonly #hasLock: (dir: string) => boolean;
   /** The paths that were there when the folders were last seen whole. */
   #seen = new Set<string>();

@@ -14,7 +14,7 @@ const KINDS: readonly (readonly [RegExp, string])[] = [
 ];
 
 /** The protocol of a connection with these first four bytes; null when it may be a client. */
-export function strangerBy(frameLength: number): string | null {
+export function otherProtocolOf(frameLength: number): string | null {
   const start = String.fromCharCode(
     ...[24, 16, 8, 0].map((shift) => (frameLength >>> shift) & 0xff),
   );

@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { Strangers } from "../../lib/server/store/strangers.ts";
+import { ForeignFiles } from "../../lib/server/store/foreign_files.ts";
 
 const DIRS = { snapshots: "/data", logs: "/logs" };
 const pathOf = (name) => `${name.startsWith("log") ? DIRS.logs : DIRS.snapshots}/${name}`;
@@ -11,13 +11,13 @@ const listing = (names) => ({
 });
 
 /** A step writes a file, or is a list of names with which the folders were seen whole. */
-function isStranger(name, steps, { locked = ["/data", "/logs"], spoiled = [] } = {}) {
-  const strangers = new Strangers((dir) => locked.includes(dir));
+function isForeign(name, steps, { locked = ["/data", "/logs"], spoiled = [] } = {}) {
+  const foreignFiles = new ForeignFiles((dir) => locked.includes(dir));
   for (const step of steps) {
-    if (Array.isArray(step)) strangers.seenWhole(listing(step), DIRS);
-    else strangers.writes(pathOf(step));
+    if (Array.isArray(step)) foreignFiles.seenWhole(listing(step), DIRS);
+    else foreignFiles.writes(pathOf(step));
   }
-  return strangers.find(listing([name]), DIRS, spoiled.map(pathOf))?.path === pathOf(name);
+  return foreignFiles.find(listing([name]), DIRS, spoiled.map(pathOf))?.path === pathOf(name);
 }
 
 for (const [name, own, other] of [["log.1", "/logs", "/data"], ["snapshot.1", "/data", "/logs"]]) {
@@ -41,10 +41,10 @@ for (const [name, own, other] of [["log.1", "/logs", "/data"], ["snapshot.1", "/
     ];
     for (const [what, steps, options, isOthers] of ROWS) {
       it(`is ${isOthers ? "another's" : "ours"} if it ${what}`, () =>
-        assert.equal(isStranger(name, steps, options), isOthers));
+        assert.equal(isForeign(name, steps, options), isOthers));
     }
 
     it("is nobody's data while it has its temporary name", () =>
-      assert.equal(isStranger(`${name}.tmp`, []), false));
+      assert.equal(isForeign(`${name}.tmp`, []), false));
   });
 }
