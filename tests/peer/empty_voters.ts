@@ -73,7 +73,7 @@ export function forget({ storage: { files } }, pattern) {
   for (const path of [...files.keys()]) if (pattern.test(path)) files.delete(path);
 }
 
-export const told = ({ peer }) => peer.ensemble.processMark.emptyStart;
+export const told = ({ peer }) => peer.ensemble.processReport.emptyStart;
 
 export const stories = (story, { seeds = 3, ...options } = {}) => async () => {
   for (let seed = 1; seed <= seeds; seed++) {

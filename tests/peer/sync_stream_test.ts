@@ -6,17 +6,17 @@ import { PacketLink } from "../../lib/server/peer/links/packet_link.ts";
 import { SyncStream } from "../../lib/server/peer/links/sync_stream.ts";
 import { PacketType } from "../../lib/codec/txn/opcodes.ts";
 import { PacketReader } from "../../lib/codec/wire/learner.ts";
-import { markTxn } from "../../lib/codec/wire/packets.ts";
+import { emptyTxnAfterCut } from "../../lib/codec/wire/packets.ts";
 
 describe("the sync of a learner with a lost write", () => {
   // A Java member that gets only the TRUNC hides the write from the next leader.
-  it("sends the TRUNC and the mark after it in one write", () => {
+  it("sends the TRUNC and the empty txn after it in one write", () => {
     const writes = [];
     const remote = { host: "learner", port: 1 };
     const link = { remote, queued: 0, write: (bytes) => writes.push(bytes) > 0, end() {} };
     const wire = new PacketLink(link, 1024, {});
     assert.equal(new SyncStream({ syncMode: "cut", zxid: 1n }, wire, null, 0).run(0), "done");
-    wire.sendProposals([markTxn(2n)]);
+    wire.sendProposals([emptyTxnAfterCut(2n)]);
     wire.end();
     assert.equal(writes.length, 1);
     const reader = new PacketReader();

@@ -3,7 +3,7 @@
 
 import assert from "node:assert/strict";
 import { it } from "node:test";
-import { lostLine, lostMarksIn } from "../../lib/server/admin/lost_history.ts";
+import { lostHistoriesIn, lostLine } from "../../lib/server/admin/lost_history.ts";
 import { statusLines } from "../../lib/cli/status/lines.ts";
 import { GOOD_DISK, SimDisk } from "../../lib/sim/disk.ts";
 import { LostHistories } from "../../lib/server/store/lost_histories.ts";
@@ -93,8 +93,13 @@ it("a record that a full disk refuses counts, and is written when there is room"
   }));
 
 it("the line about lost histories has the proven ones first, and no option for a path", () => {
-  const mark = (isProven, dir = "/d\n'x") => ({ snapshots: dir, logs: dir, isProven, zxid: "0x7" });
-  const told = lostMarksIn(lostLine([...Array(50).fill(mark(false)), mark(true)]));
-  assert.deepEqual([told.length, told[0]], [20, mark(true)]);
-  assert.deepEqual(lostMarksIn(lostLine([mark(true, "--overwrite")])), []);
+  const report = (isProven, dir = "/d\n'x") => ({
+    snapshots: dir,
+    logs: dir,
+    isProven,
+    zxid: "0x7",
+  });
+  const told = lostHistoriesIn(lostLine([...Array(50).fill(report(false)), report(true)]));
+  assert.deepEqual([told.length, told[0]], [20, report(true)]);
+  assert.deepEqual(lostHistoriesIn(lostLine([report(true, "--overwrite")])), []);
 });

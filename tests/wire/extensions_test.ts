@@ -5,7 +5,7 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { describe, it } from "node:test";
 import { exchangeBytes } from "../../lib/server/admin/exchange.ts";
-import { lostLine, lostMarksIn } from "../../lib/server/admin/lost_history.ts";
+import { lostHistoriesIn, lostLine } from "../../lib/server/admin/lost_history.ts";
 import {
   adminPortIn,
   adminPortLine,
@@ -13,8 +13,8 @@ import {
   outlookLine,
 } from "../../lib/server/admin/outlook.ts";
 import { outlookRequest } from "../../lib/server/admin/outlook_request.ts";
-import { processLine, processMarkIn } from "../../lib/server/admin/process_mark.ts";
-import { treeLine, treeMarkIn } from "../../lib/server/admin/tree_mark.ts";
+import { processLine, processReportIn } from "../../lib/server/admin/process_report.ts";
+import { treeLine, treeReportIn } from "../../lib/server/admin/tree_report.ts";
 import { Input } from "../../lib/codec/bytes/input.ts";
 import { Output } from "../../lib/codec/bytes/output.ts";
 import { drawGuestId, isGuestId } from "../../lib/server/peer/guest/ids.ts";
@@ -237,7 +237,7 @@ const PROCESS = {
   emptyStart: null,
 };
 const processes = (...parts) =>
-  means(processMarkIn, processLine, ...parts.map((part) => ({ ...PROCESS, ...part })));
+  means(processReportIn, processLine, ...parts.map((part) => ({ ...PROCESS, ...part })));
 
 /** These change with each release. */
 const withoutNumbers = (text) => text.replace(/\d+/g, "N");
@@ -293,12 +293,12 @@ const CHECKS = {
     { emptyStart: { state: "yields", sids: [1n] } },
   ),
   "tree": means(
-    treeMarkIn,
+    treeReportIn,
     treeLine,
     { zxid: zx(1, 42), znodes: 17, digest: -(2n ** 62n) - 1n, fitsLeader: true },
     { zxid: 0n, znodes: 5, digest: null, fitsLeader: null },
   ),
-  "lost histories": means(lostMarksIn, lostLine, [
+  "lost histories": means(lostHistoriesIn, lostLine, [
     {
       snapshots: "/data/lost-history-2",
       logs: "/log/lost-history-2",
@@ -421,15 +421,15 @@ const CHECKS = {
     );
     assert.deepEqual(sent, [sample]);
   },
-  "mark"([sample]) {
-    assert.ok(packets.isMark(packets.txnOf(packetOf(sample), 0)));
+  "empty txn"([sample]) {
+    assert.ok(packets.isEmptyTxnAfterCut(packets.txnOf(packetOf(sample), 0)));
     assert.equal(
-      packetHex(packets.txnPacket(PacketType.PROPOSAL, packets.markTxn(zx(5, 8)))),
+      packetHex(packets.txnPacket(PacketType.PROPOSAL, packets.emptyTxnAfterCut(zx(5, 8)))),
       sample,
     );
   },
   async "favour"([sample]) {
-    assert.ok(!packets.isMark(packets.txnOf(packetOf(sample), 0)));
+    assert.ok(!packets.isEmptyTxnAfterCut(packets.txnOf(packetOf(sample), 0)));
     const stage = new Stage();
     await stage.run(async () => assert.equal(await stage.stepDown(stage.others[0].sid), null));
     const time = written((out) => out.long(1_800_000_000_000n));

@@ -70,7 +70,7 @@ describe("an observer master", () => {
     }
   });
 
-  it("sends the mark after a cut", () => {
+  it("sends the empty txn after a cut", () => {
     const harness = new Harness({ syncMode: "cut", zxid: zx(4, 3), upTo: zx(4, 3) });
     assert.deepEqual(harness.step("streamed"), [
       "PROPOSAL 0x400000004",

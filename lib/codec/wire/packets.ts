@@ -104,17 +104,17 @@ export const txnPacket = (
 ): QuorumPacket => ({ type, zxid: txn.header.zxid, data: txn.bytes, authinfo: null });
 
 /**
- * A txn that changes nothing and has no client and no time. After a TRUNC, a leader uses it to mark
- * a tree that may contain more than the log (quorum.md 6.11).
+ * A txn that changes nothing and has no client and no time. After a TRUNC, a leader sends it to
+ * show that a tree may contain more than the log (quorum.md 6.11).
  */
-export const markTxn = (zxid: Zxid): Txn =>
+export const emptyTxnAfterCut = (zxid: Zxid): Txn =>
   makeTxn(
     { clientId: 0n, cxid: 0, zxid, time: 0n, type: OpCode.error },
     { kind: "error", record: { err: 0 } },
     null,
   );
 
-export const isMark = ({ header }: Txn): boolean =>
+export const isEmptyTxnAfterCut = ({ header }: Txn): boolean =>
   header.type === OpCode.error && header.clientId === 0n && header.time === 0n;
 
 export const commitAndActivatePacket = (zxid: Zxid, designatedLeader: Sid): QuorumPacket =>

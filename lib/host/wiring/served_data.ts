@@ -4,7 +4,7 @@
 // A zxid decides where it can. At the start of an epoch it says nothing about the last txn, and it
 // does not show a missing log between two epochs. The number of znodes and the digest do.
 
-import { type TreeMark, treeMarkIn } from "../../server/admin/tree_mark.ts";
+import { type TreeReport, treeReportIn } from "../../server/admin/tree_report.ts";
 import { Fault } from "../../base/errors.ts";
 import { counterOf, hex } from "../../base/ids.ts";
 import type { Config, HostPort } from "../../server/config/config.ts";
@@ -14,14 +14,14 @@ import { numberText } from "../../base/text/amounts.ts";
 import type { Tree } from "../../server/tree/tree.ts";
 import { srvrAt } from "./running_server.ts";
 
-export type Served = Omit<TreeMark, "fitsLeader">;
+export type Served = Omit<TreeReport, "fitsLeader">;
 
 /** Null: the server does not tell, or it is an observer that is not meant to log what it serves. */
 export async function servedAt(at: HostPort | null, config: Config): Promise<Served | null> {
   const ask = (request: string): Promise<string> => srvrAt(at, request, config);
   const facts = readFacts(await ask("srvr"));
   if (facts.state !== "serving" || (facts.role === "observer" && !config.syncEnabled)) return null;
-  if (facts.isZkpeer) return treeMarkIn(await ask(outlookRequest(null)));
+  if (facts.isZkpeer) return treeReportIn(await ask(outlookRequest(null)));
   return { zxid: facts.zxid, znodes: facts.znodes, digest: null };
 }
 

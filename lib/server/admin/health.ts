@@ -345,7 +345,7 @@ function* absent(sight: Sight): Iterable<Finding> {
   const areLinked = (linksOfLeader(members) ?? 0) >=
     withRole(members, "follower", "observer").length + outside.length;
   for (const member of members.filter((one) => !isUnasked(one) && !misnamed.includes(one))) {
-    const start = member.processMark?.emptyStart ?? null;
+    const start = member.processReport?.emptyStart ?? null;
     if (member.facts.state !== "serving" && isSilent(member.facts)) {
       yield { code: "member-down", members: [member], ...silenceText(member, member.facts) };
     } else if (start !== null && start.state !== "voted") {
@@ -373,8 +373,8 @@ function* absent(sight: Sight): Iterable<Finding> {
   }
 }
 
-const lastEndOf = ({ processMark: mark }: SeenMember): string =>
-  mark?.lastEnd ? `; its last role has ended: ${mark.lastEnd}` : "";
+const lastEndOf = ({ processReport: report }: SeenMember): string =>
+  report?.lastEnd ? `; its last role has ended: ${report.lastEnd}` : "";
 
 function silenceText(member: SeenMember, silence: Silence): Pick<Finding, "reason" | "advice"> {
   const say = (what: string, advice = adviceFor(silence, "srvr")) => (

@@ -2,7 +2,7 @@
 // changes no verdict: a member with the right tree also keeps one when a wrong leader stops.
 
 import { emptyStartText } from "./empty_member.ts";
-import { foldersOf, type LostMark, restoreCommand } from "./lost_history.ts";
+import { foldersOf, type LostHistoryReport, restoreCommand } from "./lost_history.ts";
 import { active, nameOf, type SeenMember, type Sight } from "./sight.ts";
 
 /** Something to know that is no fault. */
@@ -22,11 +22,13 @@ interface LossFinding {
 }
 
 export function provenLosses(sight: Sight): LossFinding[] {
-  return lostIn(sight).filter(({ mark }) => mark.isProven).map(({ member, mark, command }) => ({
+  return lostIn(sight).filter(({ report }) => report.isProven).map((
+    { member, report, command },
+  ) => ({
     code: "data-lost",
     members: [member],
     reason: `data was lost: a leader without it has replaced the history of ${nameOf(member)}, ` +
-      `which is kept in ${foldersOf(mark)}`,
+      `which is kept in ${foldersOf(report)}`,
     advice: "remove or move that folder when the data is back or not needed. To copy the znodes " +
       `into the ensemble, run on the machine of ${nameOf(member)}: ${command}`,
     command,
@@ -34,9 +36,11 @@ export function provenLosses(sight: Sight): LossFinding[] {
 }
 
 export function doubtedLosses(sight: Sight): Note[] {
-  return lostIn(sight).filter(({ mark }) => !mark.isProven).map(({ member, mark, command }) => ({
-    what: `${nameOf(member)} keeps a replaced history in ${foldersOf(mark)}, and ${
-      mark.isProven === null
+  return lostIn(sight).filter(({ report }) => !report.isProven).map((
+    { member, report, command },
+  ) => ({
+    what: `${nameOf(member)} keeps a replaced history in ${foldersOf(report)}, and ${
+      report.isProven === null
         ? 'only its log tells whether "data was lost"'
         : "has no proof that data was lost"
     }`,
@@ -49,20 +53,22 @@ export function doubtedLosses(sight: Sight): Note[] {
 /** No file proves such a loss, so it is a note. */
 export function possibleLosses({ members }: Sight): Note[] {
   return members.flatMap((member) => {
-    const start = member.processMark?.emptyStart;
+    const start = member.processReport?.emptyStart;
     if (start?.state !== "voted") return [];
     const { reason: what, advice } = emptyStartText(start, nameOf(member));
     return [{ what, advice }];
   });
 }
 
-function lostIn({ members }: Sight): { member: SeenMember; mark: LostMark; command: string }[] {
+function lostIn(
+  { members }: Sight,
+): { member: SeenMember; report: LostHistoryReport; command: string }[] {
   return members.flatMap((member) => {
     const servers = active([member, ...members]).at(0)?.address ?? member.address;
-    return (member.lost ?? []).map((mark) => ({
+    return (member.lost ?? []).map((report) => ({
       member,
-      mark,
-      command: restoreCommand(mark, servers),
+      report,
+      command: restoreCommand(report, servers),
     }));
   });
 }

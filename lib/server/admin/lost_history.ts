@@ -6,7 +6,7 @@ import * as z from "zod/mini";
 import { readJson } from "../../base/text/json.ts";
 import { shellWord } from "../../base/text/safe.ts";
 
-export interface LostMark {
+export interface LostHistoryReport {
   /** The folder in `dataDir`, and that in `dataLogDir`, which may be the same. */
   readonly snapshots: string;
   readonly logs: string;
@@ -19,7 +19,7 @@ const LABEL = "Lost: ";
 /** The line tells so many folders, the proven ones first. */
 const TOLD_MAX = 20;
 const PATH = z.string().check(z.regex(/^[^-]/));
-const MARKS = z.array(z.object({
+const REPORTS = z.array(z.object({
   snapshots: PATH,
   logs: PATH,
   isProven: z.nullable(z.boolean()),
@@ -27,20 +27,20 @@ const MARKS = z.array(z.object({
 }));
 
 /** Empty without such a folder. */
-export function lostLine(marks: readonly LostMark[]): string {
-  const rank = ({ isProven }: LostMark): number => isProven === true ? 0 : 1;
-  const told = marks.toSorted((a, b) => rank(a) - rank(b)).slice(0, TOLD_MAX);
+export function lostLine(reports: readonly LostHistoryReport[]): string {
+  const rank = ({ isProven }: LostHistoryReport): number => isProven === true ? 0 : 1;
+  const told = reports.toSorted((a, b) => rank(a) - rank(b)).slice(0, TOLD_MAX);
   return told.length === 0 ? "" : `${LABEL}${JSON.stringify(told)}\n`;
 }
 
-export function lostMarksIn(text: string): LostMark[] {
+export function lostHistoriesIn(text: string): LostHistoryReport[] {
   const line = text.split("\n").find((line) => line.startsWith(LABEL));
-  return line === undefined ? [] : readJson(MARKS, line.slice(LABEL.length)) ?? [];
+  return line === undefined ? [] : readJson(REPORTS, line.slice(LABEL.length)) ?? [];
 }
 
 /** The command that copies the znodes of a lost history into the ensemble at `servers`. */
 export function restoreCommand(
-  { snapshots, logs, zxid }: Omit<LostMark, "isProven">,
+  { snapshots, logs, zxid }: Omit<LostHistoryReport, "isProven">,
   servers: string | null,
 ): string {
   const logDir = logs === snapshots ? "" : ` --data-log-dir ${shellWord(logs)}`;
@@ -48,5 +48,6 @@ export function restoreCommand(
     `--confirm --into ${shellWord(servers ?? "HOST:PORT")}`;
 }
 
-export const foldersOf = ({ snapshots, logs }: Pick<LostMark, "snapshots" | "logs">): string =>
-  [...new Set([snapshots, logs])].join(" and ");
+export const foldersOf = (
+  { snapshots, logs }: Pick<LostHistoryReport, "snapshots" | "logs">,
+): string => [...new Set([snapshots, logs])].join(" and ");

@@ -2,11 +2,11 @@
 
 import { counterOf, epochOf, type Sid, type Zxid } from "../../base/ids.ts";
 import { gaugeOf, type MemberFacts, type Serving } from "./facts.ts";
-import type { LostMark } from "./lost_history.ts";
+import type { LostHistoryReport } from "./lost_history.ts";
 import type { Flaw, Outlook } from "./outlook.ts";
-import type { ProcessMark } from "./process_mark.ts";
+import type { ProcessReport } from "./process_report.ts";
 import type { Silence } from "./silence.ts";
-import type { TreeMark } from "./tree_mark.ts";
+import type { TreeReport } from "./tree_report.ts";
 
 export interface Sight {
   readonly members: readonly SeenMember[];
@@ -32,10 +32,10 @@ export interface SeenMember {
   readonly rule: Rule | null;
   readonly digests: ReadonlyMap<Zxid, bigint> | null;
   /** These two are null unless it is a zkpeer that tells them. */
-  readonly processMark: ProcessMark | null;
-  readonly tree: TreeMark | null;
+  readonly processReport: ProcessReport | null;
+  readonly tree: TreeReport | null;
   /** Its folders `lost-history-N`, if it is a zkpeer that tells them. */
-  readonly lost?: readonly LostMark[];
+  readonly lost?: readonly LostHistoryReport[];
   /** Whether a learner has its leader's digest now; null if that is unknown. */
   readonly fitsLeader: boolean | null;
   /** By the address of another member: whether both showed the same tree at the same zxid. */

@@ -14,7 +14,7 @@ export function wrongIds({ members }: Sight): WrongId[] {
   const ids = new Set(members.flatMap((member) => ownIdOf(member) ?? []));
   return [...ids].flatMap((id): WrongId[] => {
     const holders = members.filter((member) => ownIdOf(member) === id);
-    const processes = new Set(holders.map((holder) => holder.processMark?.start ?? holder));
+    const processes = new Set(holders.map((holder) => holder.processReport?.start ?? holder));
     if (processes.size > 1) {
       const addresses = holders.map(({ address }) => address).join(" and ");
       return [{ members: holders, reason: `the servers at ${addresses} have the same id, ${id}` }];
@@ -29,5 +29,5 @@ export function wrongIds({ members }: Sight): WrongId[] {
 
 /** The `sid` of a member that does not serve comes only from its address. */
 const ownIdOf = (member: SeenMember): Sid | null =>
-  member.processMark?.sid ??
+  member.processReport?.sid ??
     withRole([member], "leader", "follower", "observer").at(0)?.sid ?? null;

@@ -39,9 +39,9 @@ const UNPROVEN_MAX = 3;
 /** Only a standalone server writes txns of epoch 0, and each of them is committed. */
 const STANDALONE_MAX: Zxid = zxidOf(0n, COUNTER_MAX);
 
-/** The marks of our tree when a leader began to send its own, and the epoch of that leader. */
+/** The landmarks of our tree when a leader began to send its own, and the epoch of that leader. */
 interface Offer {
-  readonly marks: Landmarks;
+  readonly landmarks: Landmarks;
   readonly epoch: Epoch;
 }
 
@@ -56,8 +56,8 @@ interface Former {
   /** The part that truncations have left, and the zxids to which they went. */
   span: Span;
   readonly cuts: Zxid[];
-  /** A leader has asked to cut more than a tail. The marks are of all that we had. */
-  deepCut: { readonly to: Zxid; readonly marks: Landmarks } | null;
+  /** A leader has asked to cut more than a tail. The landmarks are of all that we had. */
+  deepCut: { readonly to: Zxid; readonly landmarks: Landmarks } | null;
   /** Where the files were copied before that cut. */
   copy: DataDirs | null;
   /** Exists once a leader has begun to send a snapshot. */
@@ -144,7 +144,7 @@ export class LossWatch {
         return this.#truncated(event.to, event.tree);
       case "snapshotBegan":
         if (former === null) return;
-        former.snapshot = { marks: new Landmarks(event.tree, former.span), epoch: event.epoch };
+        former.snapshot = { landmarks: new Landmarks(event.tree, former.span), epoch: event.epoch };
         return;
       case "synced":
         return this.#synced(event.tree);
@@ -195,7 +195,7 @@ export class LossWatch {
     const isAll = former.isFromDisk && to <= zxidOf(1n, 0n) && znodes > 0;
     const isCommitted = maxOf(former.answered, new Landmarks(tree, span).newestChange) > to;
     if (!isLong && !isAll && !isCommitted) return "cut";
-    former.deepCut = { to, marks: new Landmarks(tree, { lastZxid, committed: lastZxid }) };
+    former.deepCut = { to, landmarks: new Landmarks(tree, { lastZxid, committed: lastZxid }) };
     return former.isFromDisk || former.cuts.length > 0 ? "snapshot" : "copy and cut";
   }
 
@@ -303,15 +303,15 @@ function judge({ former, offer, tree, wasMisled }: {
   readonly wasMisled: boolean;
 }): "kept" | "doubtful" | "lost" {
   const { lastZxid, znodes, isFromDisk, deepCut } = former;
-  const { marks, epoch } = offer;
-  if (marks.areLostIn(tree, { isSuspect: wasMisled })) return "lost";
-  if (isFromDisk && marks.areLostIn(tree, { isSuspect: wasMisled, trustsFirst: true })) {
+  const { landmarks, epoch } = offer;
+  if (landmarks.areLostIn(tree, { isSuspect: wasMisled })) return "lost";
+  if (isFromDisk && landmarks.areLostIn(tree, { isSuspect: wasMisled, trustsFirst: true })) {
     // Even our first znode never existed there. Only a later leader can have dropped it as a tail.
     return wasMisled || epoch <= epochOf(lastZxid) || znodes > TAIL_MAX ? "lost" : "doubtful";
   }
   // None of a standalone server's znodes is left, but clients may have deleted them all.
   const isStandalone = lastZxid <= STANDALONE_MAX;
-  if (isStandalone && marks.areLostIn(tree, { isSuspect: true, trustsFirst: true })) {
+  if (isStandalone && landmarks.areLostIn(tree, { isSuspect: true, trustsFirst: true })) {
     return "doubtful";
   }
   if (deepCut === null) return "kept";
@@ -319,7 +319,7 @@ function judge({ former, offer, tree, wasMisled }: {
   if (new Landmarks(tree, { lastZxid, committed: lastZxid }).newestChange > deepCut.to) {
     return "kept";
   }
-  return deepCut.marks.areLostIn(tree) ? "lost" : "doubtful";
+  return deepCut.landmarks.areLostIn(tree) ? "lost" : "doubtful";
 }
 
 /**

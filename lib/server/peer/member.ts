@@ -7,7 +7,7 @@
 
 import type { EmptyStart } from "../admin/empty_member.ts";
 import { outlookLine } from "../admin/outlook.ts";
-import type { ProcessMark } from "../admin/process_mark.ts";
+import type { ProcessReport } from "../admin/process_report.ts";
 import type { Address } from "../../base/address.ts";
 import { assert } from "../../base/assert.ts";
 import { ExitCode, type Fault, isFault, plainReason } from "../../base/errors.ts";
@@ -355,7 +355,7 @@ export class EnsembleMember implements MemberContext, Succession, TestedMember, 
     return lastSeen === null ? [committed] : [committed, lastSeen];
   }
 
-  get processMark(): ProcessMark {
+  get processReport(): ProcessReport {
     const { wall, mono } = this.#startedAt;
     const emptyStart = this.#empty?.wait ?? this.#missingWrites;
     const start = `${wall}+${mono}`;

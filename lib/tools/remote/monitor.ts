@@ -216,8 +216,8 @@ function isSameServer(a: Row, b: Row): boolean {
     JSON.stringify(
       (sid !== null && probe.membership?.members.get(sid)?.addresses) || probe.place.client,
     );
-  const areTwins = a.processMark !== null && b.processMark !== null &&
-    a.processMark.start !== b.processMark.start;
+  const areTwins = a.processReport !== null && b.processReport !== null &&
+    a.processReport.start !== b.processReport.start;
   return a.sid !== null && a.sid === b.sid && own(a) === own(b) && !areTwins;
 }
 

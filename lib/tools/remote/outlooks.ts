@@ -1,12 +1,12 @@
 // Asks zkpeer members what their self-tests have found, and waits for the tests that are under way.
 
 import type { Millis } from "../../base/time.ts";
-import { lostMarksIn } from "../../server/admin/lost_history.ts";
+import { lostHistoriesIn } from "../../server/admin/lost_history.ts";
 import { type Outlook, outlookIn } from "../../server/admin/outlook.ts";
 import { outlookRequest } from "../../server/admin/outlook_request.ts";
-import { processMarkIn } from "../../server/admin/process_mark.ts";
+import { processReportIn } from "../../server/admin/process_report.ts";
 import { active, doubtsOf, type SeenMember } from "../../server/admin/sight.ts";
-import { treeMarkIn } from "../../server/admin/tree_mark.ts";
+import { treeReportIn } from "../../server/admin/tree_report.ts";
 import type { Probe } from "./probe.ts";
 import { pause, type Remote } from "./remote.ts";
 
@@ -51,9 +51,9 @@ export async function outlookOf(probe: Probe, ageMs: Millis | null): Promise<Par
   if (outlook === null) return { outlook };
   return {
     outlook,
-    tree: treeMarkIn(answer),
-    processMark: processMarkIn(answer),
-    lost: lostMarksIn(answer),
+    tree: treeReportIn(answer),
+    processReport: processReportIn(answer),
+    lost: lostHistoriesIn(answer),
   };
 }
 
@@ -63,8 +63,8 @@ async function askOutsider(probe: Probe): Promise<Partial<SeenMember>> {
   const outlook = outlookIn(text);
   return {
     outlook: outlook && { ...outlook, doubts: [] },
-    processMark: processMarkIn(text),
-    lost: lostMarksIn(text),
+    processReport: processReportIn(text),
+    lost: lostHistoriesIn(text),
   };
 }
 

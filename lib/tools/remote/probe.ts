@@ -231,6 +231,6 @@ export function unknownMember(
     outlook: null,
     outside: [],
   };
-  const uncompared = { processMark: null, tree: null, fitsLeader: null, sameAs: new Map() };
+  const uncompared = { processReport: null, tree: null, fitsLeader: null, sameAs: new Map() };
   return { sid, address, facts, ...unknown, ...unseen, ...uncompared, silences: new Map() };
 }

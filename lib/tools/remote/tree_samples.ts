@@ -12,7 +12,7 @@ import {
   type SeenMember,
   type ServingMember,
 } from "../../server/admin/sight.ts";
-import type { TreeMark } from "../../server/admin/tree_mark.ts";
+import type { TreeReport } from "../../server/admin/tree_report.ts";
 import { counterOf, maxOf } from "../../base/ids.ts";
 import type { Millis } from "../../base/time.ts";
 import { outlookOf } from "./outlooks.ts";
@@ -21,7 +21,7 @@ import { pause, type Remote } from "./remote.ts";
 
 type Row = SeenMember & { readonly probe: Probe };
 type Serving = Row & ServingMember;
-type Sample = Omit<TreeMark, "fitsLeader">;
+type Sample = Omit<TreeReport, "fitsLeader">;
 
 const PAUSE_MS: Millis = 100;
 /** So many samples must show the same difference. */

@@ -10,11 +10,11 @@ import { Metrics } from "../../admin/metrics.ts";
 import { adminPortLine, outlookGauges, outlookLine } from "../../admin/outlook.ts";
 import { hex } from "../../../base/ids.ts";
 import { VERSION as OWN_VERSION, ZOOKEEPER_VERSION } from "../../../base/version.ts";
-import { processLine } from "../../admin/process_mark.ts";
+import { processLine } from "../../admin/process_report.ts";
 import type { ProcessFamily, PrometheusView } from "../../admin/prometheus.ts";
 import { type AccessView, mayListRoot, type Sender } from "../../admin/page_auth.ts";
 import type { PagesView } from "../../admin/page_views.ts";
-import { treeLine } from "../../admin/tree_mark.ts";
+import { treeLine } from "../../admin/tree_report.ts";
 import type { BoundAddress } from "../../../ports.ts";
 import type { Inspection } from "../../requests/inspect.ts";
 import type { Server } from "../../requests/server.ts";
@@ -115,9 +115,10 @@ export class Operator {
     const { selfTest, ensemble } = this.#shown;
     if (word !== "srvr" || mask === null || !selfTest) return answer;
     if (mask >= 0n) selfTest.renew(Number(mask));
-    const marks = (ensemble === null ? "" : processLine(ensemble.processMark)) + this.#treeLine() +
+    const reports = (ensemble === null ? "" : processLine(ensemble.processReport)) +
+      this.#treeLine() +
       this.#lostLine();
-    return outlookLine(selfTest.outlook) + adminPortLine(this.adminPort) + marks + answer;
+    return outlookLine(selfTest.outlook) + adminPortLine(this.adminPort) + reports + answer;
   }
 
   #lostLine(): string {

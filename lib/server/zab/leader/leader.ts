@@ -93,7 +93,7 @@ export class Leader {
       },
       dismissed: (learner, why) => this.#dismissed(learner, why),
       isNeeded: (learner) => this.#isNeeded(learner),
-      mayMark: (end) => this.#mayMark(end),
+      maySendEmptyTxn: (end) => this.#maySendEmptyTxn(end),
     });
   }
 
@@ -491,7 +491,7 @@ export class Leader {
    * Whether no later history can contain the zxid after `end`: this epoch is established, or a
    * later one than that of `end` was, because we have transactions of it.
    */
-  #mayMark(end: Zxid): boolean {
+  #maySendEmptyTxn(end: Zxid): boolean {
     return this.#phase === "serving" || epochOf(this.#state.options.lastZxid) > epochOf(end);
   }
 

@@ -34,7 +34,7 @@ import {
   bare,
   dataOf,
   helloPacket,
-  isMark,
+  isEmptyTxnAfterCut,
   misplaced,
   PROTOCOL_VERSION,
   txnOf,
@@ -451,7 +451,7 @@ export class Learner {
   }
 
   #receive(txn: Txn): void {
-    if (this.#syncMode === "trunc" && isMark(txn)) {
+    if (this.#syncMode === "trunc" && isEmptyTxnAfterCut(txn)) {
       // Only the tree of a Java server needs it, and the leader ends this link. Our tree is exact.
       return this.#leave("the log is cut, a snapshot follows on the next link");
     }

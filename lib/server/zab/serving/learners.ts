@@ -20,9 +20,9 @@ import type { LeaderState } from "../leader/state.ts";
 import {
   bare,
   dataOf,
+  emptyTxnAfterCut,
   lastOf,
   leaderInfoPacket,
-  markTxn,
   misplaced,
   newLeaderPacket,
   revalidatedPacket,
@@ -52,7 +52,7 @@ export interface LearnersOwner {
   /** Whether a quorum may need it. */
   isNeeded(learner: LearnerLink): boolean;
   /** Whether no later history can contain the zxid after `end`. */
-  mayMark(end: Zxid): boolean;
+  maySendEmptyTxn(end: Zxid): boolean;
 }
 
 export class Learners {
@@ -282,7 +282,9 @@ export class Learners {
     if (learner.isServing) return this.#join(learner);
     assert(learner.stage === "catchingUp" && learner.plan !== null, "a sync ends after its plan");
     if (learner.plan.syncMode === "cut") {
-      if (this.#owner.mayMark(learner.plan.zxid)) this.#mark(learner.link, learner.plan.zxid);
+      if (this.#owner.maySendEmptyTxn(learner.plan.zxid)) {
+        this.#sendEmptyTxn(learner.link, learner.plan.zxid);
+      }
       return this.dismiss(learner, "cuts its log");
     }
     const { syncMode } = learner.plan;
@@ -300,8 +302,8 @@ export class Learners {
    * tree may still contain transactions that no quorum has. If this leader dies before the learner
    * has its snapshot, the zxid shows the next leader that it must do the same (quorum.md 6.11).
    */
-  #mark(link: LinkId, end: Zxid): void {
-    this.#state.send(link, txnPacket(PacketType.PROPOSAL, markTxn(end + 1n)));
+  #sendEmptyTxn(link: LinkId, end: Zxid): void {
+    this.#state.send(link, txnPacket(PacketType.PROPOSAL, emptyTxnAfterCut(end + 1n)));
     this.#state.send(link, bare(PacketType.COMMIT, end + 1n));
   }
 

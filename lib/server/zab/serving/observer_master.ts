@@ -59,7 +59,7 @@ export class ObserverMaster {
       ponged: () => {},
       dismissed: () => {},
       isNeeded: () => false,
-      mayMark: () => true,
+      maySendEmptyTxn: () => true,
     });
     this.learners.start(now);
   }

@@ -3,7 +3,7 @@
 
 import { hex, type Zxid } from "../../base/ids.ts";
 
-export interface TreeMark {
+export interface TreeReport {
   readonly zxid: Zxid;
   readonly znodes: number;
   readonly digest: bigint | null;
@@ -11,14 +11,14 @@ export interface TreeMark {
   readonly fitsLeader: boolean | null;
 }
 
-export const treeLine = ({ zxid, znodes, digest, fitsLeader }: TreeMark): string =>
+export const treeLine = ({ zxid, znodes, digest, fitsLeader }: TreeReport): string =>
   `Tree: zxid=${hex(zxid)} znodes=${znodes} digest=${digest} fitsLeader=${fitsLeader}\n`;
 
 const LINE =
   /^Tree: zxid=(0x[\da-f]{1,16}) znodes=(\d{1,15}) digest=(-?\d{1,19}|null) fitsLeader=(\w+)/m;
 
 /** Null if the text has no such line. */
-export function treeMarkIn(text: string): TreeMark | null {
+export function treeReportIn(text: string): TreeReport | null {
   const found = LINE.exec(text);
   return found && {
     zxid: BigInt(found[1]),

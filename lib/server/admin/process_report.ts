@@ -4,7 +4,7 @@
 import type { Sid } from "../../base/ids.ts";
 import { type EmptyStart, emptyStartIn, emptyStartLine } from "./empty_member.ts";
 
-export interface ProcessMark {
+export interface ProcessReport {
   readonly sid: Sid;
   /** When it started, on two clocks. This tells two servers from one server under two names. */
   readonly start: string;
@@ -15,13 +15,13 @@ export interface ProcessMark {
 }
 
 /** Anybody may read the line, so it names no file. */
-export const processLine = ({ sid, start, lastEnd, emptyStart }: ProcessMark): string =>
+export const processLine = ({ sid, start, lastEnd, emptyStart }: ProcessReport): string =>
   `Process: sid=${sid} start=${start} lastEnd=${
     lastEnd.replace(/(?<![\w\]])\/[^\s)]+/g, "a file").replace(/\s+/g, " ")
   }\n${emptyStartLine(emptyStart)}`;
 
 /** Null if the text has no such line. */
-export function processMarkIn(text: string): ProcessMark | null {
+export function processReportIn(text: string): ProcessReport | null {
   const found = /^Process: sid=(-?\d{1,19}) start=(\S+) lastEnd=(.*)$/m.exec(text);
   return found &&
     {
