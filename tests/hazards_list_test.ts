@@ -54,7 +54,7 @@ describe("the list of features", () => {
       line.slice(2, -2).split(" | ").at(-1) ?? ""
     );
     const named = cells.flatMap((cell) => cell.split(/[:;,] /))
-      .filter((name) => /^[a-z]+\/[a-z_]+$/.test(name));
+      .filter((name) => /^(system\/)?[a-z]+\/[a-z_]+$/.test(name));
     assert.ok(named.length > 100, `${named.length} tests are named`);
     assert.deepEqual(named.filter((name) => !existsSync(`${here}${name}_test.ts`)), []);
   });

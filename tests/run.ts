@@ -20,7 +20,8 @@ import { limitsOfMachine, runPool } from "./runner/pool.ts";
 import { type FileResult, totalsOf } from "./runner/results.ts";
 
 const USAGE = `usage: tests/run.ts [options]
-  --set fast|interop|soak  fast (the default) is everything outside tests/interop and tests/soak
+  --set NAME               system, interop or soak: that directory of tests; quick (the default):
+                           all other directories; may be repeated
   --runtime deno|node      by default the runtime of this program
   --only TEXT              files whose path contains the text; may be repeated
   --except TEXT            leaves such files out; may be repeated
@@ -30,7 +31,12 @@ const USAGE = `usage: tests/run.ts [options]
 
 const LOGS = join(".cache", "test-logs");
 /** The sets, each with the time after which one of its files counts as hanging. */
-const LIMIT_MINUTES: Readonly<Record<string, number>> = { fast: 10, interop: 20, soak: 360 };
+const LIMIT_MINUTES: Readonly<Record<string, number>> = {
+  quick: 10,
+  system: 10,
+  interop: 20,
+  soak: 360,
+};
 const ALL_ROWS_MINUTES = 60;
 /** A whole folder in one process can take a quarter of an hour on a slow and busy machine. */
 const FOLDER_MINUTES = 40;
@@ -69,7 +75,7 @@ function readOptions() {
   try {
     const { values } = parseArgs({
       options: {
-        set: { ...text, default: "fast" },
+        set: { ...texts, default: ["quick"] },
         runtime: { ...text, default: "Deno" in globalThis ? "deno" : "node" },
         only: texts,
         except: texts,
@@ -79,11 +85,13 @@ function readOptions() {
         help: flag,
       },
     });
-    const { set, runtime, jobs } = values;
-    if (!Object.hasOwn(LIMIT_MINUTES, set)) refuse(`there is no set ${set}`);
+    const { set: sets, runtime, jobs } = values;
+    for (const set of sets) {
+      if (!Object.hasOwn(LIMIT_MINUTES, set)) refuse(`there is no set ${set}`);
+    }
     if (runtime !== "deno" && runtime !== "node") refuse(`there is no runtime ${runtime}`);
     if (!/^[1-9]\d*$/.test(jobs ?? "1")) refuse(`--jobs must be 1 or more, not ${jobs}`);
-    return { ...values, runtime, jobs: jobs === undefined ? null : Number(jobs) } as const;
+    return { ...values, sets, runtime, jobs: jobs === undefined ? null : Number(jobs) } as const;
   } catch (error) {
     return refuse((error as Error).message);
   }
@@ -95,25 +103,30 @@ function refuse(why: string): never {
 }
 
 async function runSet(options: Options): Promise<FileResult[]> {
-  const { set, runtime, "all-rows": hasAllRows } = options;
+  const { sets, runtime, "all-rows": hasAllRows } = options;
   const files = filesOf(options);
   // Handlers of "exit" end the running files.
   for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"] as const) {
     process.on(signal, () => process.exit(128 + constants.signals[signal]));
   }
-  installPackages();
+  // On Deno, the quick set needs neither Node nor its packages.
+  if (runtime === "node" || sets.some((set) => set !== "quick")) installPackages();
   process.env.ZKTEST_ALL_ROWS = hasAllRows ? "1" : "";
   process.env.MAVEN_OPTS = `${QUICK_MAVEN} ${process.env.MAVEN_OPTS ?? ""}`;
   const { denoPath } = await import("./support/servers/zkpeer.ts"); // it may need the packages
   const executable = runtime === "deno" ? denoPath() : "node";
   if (runtime === "node") buildForNode();
-  else if (set !== "soak") buildForDeno(executable);
+  else if (sets.includes("system") || sets.includes("interop")) buildForDeno(executable);
   const label = runtime + /\d+/.exec(execFileSync(executable, ["--version"]).toString());
-  console.log(`${set} tests on ${label}: ${files.length} files${hasAllRows ? ", all rows" : ""}`);
+  const extent = `${files.length} files${hasAllRows ? ", all rows" : ""}`;
+  console.log(`${sets.join(" and ")} tests on ${label}: ${extent}`);
   console.log("  wall    CPU  passed");
 
   const results: FileResult[] = [];
-  const fileMinutes = Math.max(LIMIT_MINUTES[set], hasAllRows ? ALL_ROWS_MINUTES : 0);
+  const fileMinutes = Math.max(
+    ...sets.map((set) => LIMIT_MINUTES[set]),
+    hasAllRows ? ALL_ROWS_MINUTES : 0,
+  );
   const batches = batchesOf(files, sourceOf);
   const jobsOf = (turn: Turn): (() => Promise<void>)[] =>
     batches.filter((batch) => batch.turn === turn).map((batch) => async () => {
@@ -137,10 +150,14 @@ const filesBelow = (folder: string, ending: string): string[] =>
   fs.readdirSync(folder, { recursive: true }).map((name) => join(folder, String(name)))
     .filter((file) => file.endsWith(ending)).sort();
 
-function filesOf({ set, only, except }: Options): string[] {
-  const files = filesBelow("tests", "_test.ts").filter((file) => setOf(file) === set);
+function filesOf({ sets, only, except }: Options): string[] {
+  const all = filesBelow("tests", "_test.ts");
+  const files = all.filter((file) => sets.includes(setOf(file)));
   for (const text of [...only, ...except]) {
-    if (!files.some((file) => file.includes(text))) refuse(`no ${set} test file matches ${text}`);
+    if (files.some((file) => file.includes(text))) continue;
+    const other = all.find((file) => file.includes(text));
+    const hint = other === undefined ? "" : `; ${other} is in the set ${setOf(other)}`;
+    refuse(`no ${sets.join(" or ")} test file matches ${text}${hint}`);
   }
   const chosen = files
     .filter((file) => only.length === 0 || only.some((text) => file.includes(text)))

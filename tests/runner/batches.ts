@@ -17,24 +17,24 @@ export interface Batch {
 export type Turn = "first" | "any" | "alone";
 
 /**
- * The tests of these folders mostly compute. In the other folders, tests mostly wait for servers.
- * Each file there gets its own process, so that several can wait at the same time.
+ * The tests of these folders mostly compute, as all quick tests do. In the other folders, tests
+ * mostly wait for servers. Each file there gets its own process, so that several can wait at once.
  */
-const SHARED_FOLDERS = [
-  ...["admin", "auth", "backup", "base", "capture", "client", "codec", "config", "feed", "peer"],
-  ...["remote", "server", "sim", "store", "tls", "tree", "undo", "usage", "wire", "zab"],
-].map((name) => `tests/${name}`);
+const SHARED_FOLDERS = ["backup", "capture", "client", "peer", "sim", "tls", "undo"]
+  .map((name) => `tests/system/${name}`);
 
 const OWN_PROCESS = /^\/\/ Runs in its own process: /m;
 
-export const setOf = (file: string): string => /^tests\/(interop|soak)\//.exec(file)?.[1] ?? "fast";
+export const setOf = (file: string): string =>
+  /^tests\/(system|interop|soak)\//.exec(file)?.[1] ?? "quick";
 
 export function batchesOf(files: readonly string[], sourceOf: (file: string) => string): Batch[] {
   const batches = new Map<string, Batch>();
   for (const file of files) {
     const [folder, source] = [dirname(file), sourceOf(file)];
     const turn = turnOf(file, source);
-    const shares = SHARED_FOLDERS.includes(folder) && turn === "any" && !OWN_PROCESS.test(source);
+    const isShared = setOf(file) === "quick" || SHARED_FOLDERS.includes(folder);
+    const shares = isShared && turn === "any" && !OWN_PROCESS.test(source);
     const name = shares ? folder : file;
     batches.set(name, { name, turn, files: [...batches.get(name)?.files ?? [], file] });
   }

@@ -90,12 +90,14 @@ describe("files that share a process", () => {
     assert.notDeepEqual((await run(t, [good, 'throw new Error("no");'])).failed, []);
   });
 
-  it("are those of one listed folder that do not ask for their own", () => {
-    const files = ["cli/a", "cli/b", "zab/a", "zab/own", "zab/z"].map((name) => `tests/${name}`);
+  it("are those of one quick or listed folder that do not ask for their own", () => {
+    const files = ["system/cli/a", "system/cli/b", "system/sim/a", "system/sim/b"]
+      .concat("zab/a", "zab/own", "zab/z").map((name) => `tests/${name}`);
     const sourceOf = (file) => file.endsWith("own") ? "// Runs in its own process: why." : "";
     assert.deepEqual(batchesOf(files, sourceOf).map(({ files }) => files.join()), [
-      "tests/cli/a",
-      "tests/cli/b",
+      "tests/system/cli/a",
+      "tests/system/cli/b",
+      "tests/system/sim/a,tests/system/sim/b",
       "tests/zab/a,tests/zab/z",
       "tests/zab/own",
     ]);
