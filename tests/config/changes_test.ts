@@ -1,4 +1,4 @@
-// What a reload makes of an edited configuration. tests/cli/reload_test.ts has real servers.
+// What a reload makes of an edited configuration. tests/system/cli/reload_test.ts has real servers.
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";

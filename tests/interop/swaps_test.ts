@@ -80,9 +80,9 @@ it("swapping.md shows what rehearsals print", { skip }, async () => {
     const { out } = await runHere(["serve", cfgFile, "--dry-run"]);
     page.sample("cannot be read").assertShows(out);
   });
-  // cli/member_names_test.ts compares this one, because it has members with TLS.
+  // system/cli/member_names_test.ts compares this one, because it has members with TLS.
   page.sample("A swap would close").isCompared = true;
-  // cli/dry_run_names_test.ts and interop/closings_test.ts compare these.
+  // system/cli/dry_run_names_test.ts and interop/closings_test.ts compare these.
   page.sample("error: this member").isCompared = true;
   page.sample("the AdminServer's restore").isCompared = true;
   page.assertAllCompared();

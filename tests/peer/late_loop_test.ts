@@ -1,5 +1,5 @@
 // What a server says about its event loop, in the log and in `status`, for made-up delays.
-// cli/late_loop_test.ts pauses a real server, and soak/late_loop_test.ts throttles one.
+// system/cli/late_loop_test.ts pauses a real server, and soak/late_loop_test.ts throttles one.
 
 import assert from "node:assert/strict";
 import { it } from "node:test";

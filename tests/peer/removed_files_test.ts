@@ -1,6 +1,6 @@
 // Somebody takes files from a running server, on the simulated disk. The judge is the list of what
 // clients were told: after a crash, that server's disk alone must give all of it. SEEDS sets the
-// number of cases. tests/cli/removed_files_test.ts has real disks.
+// number of cases. tests/system/cli/removed_files_test.ts has real disks.
 
 import assert from "node:assert/strict";
 import { it } from "node:test";

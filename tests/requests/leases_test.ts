@@ -1,5 +1,5 @@
 // For how long a server sends bytes to a client with a session of 9 s (quorum.md 7.16).
-// tests/peer/client_lease_test.ts has whole ensembles.
+// tests/system/peer/client_lease_test.ts has whole ensembles.
 
 import assert from "node:assert/strict";
 import { describe } from "node:test";

@@ -1,5 +1,5 @@
 // Each decision about a session that moves, on one server (quorum.md 7.17).
-// tests/peer/moves_test.ts has whole ensembles.
+// tests/system/peer/moves_test.ts has whole ensembles.
 
 import assert from "node:assert/strict";
 import { describe } from "node:test";

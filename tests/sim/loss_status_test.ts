@@ -1,4 +1,4 @@
-// What `status` and the metrics say while a member keeps a lost history. tests/cli/removed_files_test.ts
+// What `status` and the metrics say while a member keeps a lost history. tests/system/cli/removed_files_test.ts
 // runs the command that `status` names.
 
 import assert from "node:assert/strict";

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import process from "node:process";
 import { it } from "node:test";
-import { falsehoodsOf } from "../capture/sim_judge.ts";
+import { falsehoodsOf } from "../system/capture/sim_judge.ts";
 
 const SEEDS = Number(process.env.CAPTURE_SEEDS ?? 420);
 

@@ -6,7 +6,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { findingsOf } from "../../lib/tools/conform/applications/findings.ts";
 import { ErrorCode } from "../../lib/codec/txn/opcodes.ts";
-import { outcomesWithout } from "../conform/without.ts";
+import { outcomesWithout } from "../system/conform/without.ts";
 import { JAVA, PROGRAMS, runRecipes, withJava } from "../support/applications/programs.ts";
 import { javaUnavailable } from "../support/servers/java.ts";
 

@@ -5,7 +5,7 @@ import { it } from "node:test";
 import { PLAINEST } from "../../lib/tools/conform/blame.ts";
 import { runCases } from "../../lib/tools/conform/run.ts";
 import { hostRemote } from "../../lib/host/wiring/connect.ts";
-import { testLacking, WAYS } from "../conform/without.ts";
+import { testLacking, WAYS } from "../system/conform/without.ts";
 import { JAVA, withJava } from "../support/applications/programs.ts";
 import { javaUnavailable } from "../support/servers/java.ts";
 

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { it } from "node:test";
 import { Leases } from "../../lib/server/requests/leases.ts";
-import { runRecipes } from "../client/recipe_seeds.ts";
+import { runRecipes } from "../system/client/recipe_seeds.ts";
 import { changedClient } from "../support/planted_faults/changed_client.ts";
 import { RECIPE_MUTANTS } from "../tools/guard_mutants.ts";
 

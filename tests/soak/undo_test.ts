@@ -4,8 +4,8 @@ import assert from "node:assert/strict";
 import { it } from "node:test";
 import { connect, startServer } from "../../mod.ts";
 import { javaUnavailable } from "../support/servers/java.ts";
-import { undoOfAccident } from "../undo/accident_seeds.ts";
-import { undoWithGaps } from "../undo/gap_seeds.ts";
+import { undoOfAccident } from "../system/undo/accident_seeds.ts";
+import { undoWithGaps } from "../system/undo/gap_seeds.ts";
 import { undoInJava } from "../undo/java_story.ts";
 import { runUndo } from "../undo/undo_seeds.ts";
 

@@ -1,6 +1,6 @@
 // Follows docs/operate/upgrading.md from the last release and back, while Apache's Java client and
 // kazoo write. Also gives this release what that one's manual shows, and its known failures.
-// tests/cli/released_data_test.ts opens the stored data of every release.
+// tests/system/cli/released_data_test.ts opens the stored data of every release.
 
 import assert from "node:assert/strict";
 import * as fs from "node:fs";

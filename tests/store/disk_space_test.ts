@@ -1,4 +1,4 @@
-// Low disk space: what is refused before the disk is full, and what is not. peer/disk_full_test.ts
+// Low disk space: what is refused before the disk is full, and what is not. system/peer/disk_full_test.ts
 // fills a real file system.
 
 import assert from "node:assert/strict";

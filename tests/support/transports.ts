@@ -17,5 +17,5 @@ export const TRANSPORTS = {
   ...mayHaveEpoll() ? { epoll: onEpoll } : {},
 };
 
-/** The transport of host/tls_test.ts. */
+/** The transport of system/host/tls_test.ts. */
 export const BELOW_TLS = { transport: "node:net" };

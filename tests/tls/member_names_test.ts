@@ -1,5 +1,5 @@
 // Whom a member takes for another one, and what it remembers and looks up for that.
-// tests/host/member_names_test.ts has real handshakes.
+// tests/system/host/member_names_test.ts has real handshakes.
 
 import assert from "node:assert/strict";
 import { it } from "node:test";

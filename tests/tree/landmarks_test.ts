@@ -1,5 +1,5 @@
 // The newest change that a tree shows, for each kind of txn and each boundary of what is committed.
-// What a member does about lost landmarks is in peer/lost_history_test.ts.
+// What a member does about lost landmarks is in system/peer/lost_history_test.ts.
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";

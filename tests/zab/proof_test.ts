@@ -1,5 +1,5 @@
 // What a leader has proved of its quorum, and when it answers a probe (quorum.md 7.16).
-// peer/client_lease_test.ts has whole ensembles.
+// system/peer/client_lease_test.ts has whole ensembles.
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";

@@ -1,5 +1,5 @@
 // Whom a learner asks about its silent leader, and which answers make it leave (quorum.md 7.14).
-// peer/silent_leader_test.ts has whole ensembles.
+// system/peer/silent_leader_test.ts has whole ensembles.
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
