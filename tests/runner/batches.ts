@@ -48,7 +48,7 @@ function turnOf(file: string, source: string): Turn {
 }
 
 /** The module to run. For several files, writes one at `path` that imports them all. */
-export function entryOf({ files }: Batch, path: string): string {
+export function entryOf({ files }: Pick<Batch, "files">, path: string): string {
   if (files.length === 1) return files[0];
   const imports = files.map((file) => `import ${JSON.stringify(pathToFileURL(file).href)};\n`);
   mkdirSync(dirname(path), { recursive: true });

@@ -12,13 +12,14 @@ after(() => copy.remove());
 
 for (const test of new Set(GUARD_MUTANTS.map(({ by }) => by))) {
   it(`${test} passes in a copy without a bug`, async () => {
-    assert.deepEqual((await copy.run(`${test}_test.ts`, LIMIT_MS)).failed, []);
+    assert.deepEqual((await copy.run([`${test}_test.ts`], LIMIT_MS)).failed, []);
   });
 }
 
 for (const mutant of GUARD_MUTANTS) {
   it(`${mutant.by} fails when ${mutant.name}`, async (t) => {
-    const { failed, reasons } = await copy.run(`${mutant.by}_test.ts`, LIMIT_MS, sourcesOf(mutant));
+    const tests = [`${mutant.by}_test.ts`];
+    const { failed, reasons } = await copy.run(tests, LIMIT_MS, sourcesOf(mutant));
     // A file that hangs or cannot be loaded gives no reason.
     assert.ok(reasons.length > 0, failed[0] ?? "every test passes");
     t.diagnostic(failed[0]);

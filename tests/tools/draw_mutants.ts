@@ -1,146 +1,132 @@
 // Finds guards without a test: draws small changes of the code by a seed, with Stryker's mutators,
-// and runs the nearest fast tests on each. It fails if more than 5 in 100 survive without a reason
+// and runs the nearest tests on each. It fails if more than 5 in 100 survive without a reason
 // in harmless_mutants.ts. A run that was interrupted continues, unless lib/ or tests/ has changed.
 //
-//   deno run -A tests/tools/draw_mutants.ts [--seed 1] [--count 100] [--only 7,12] [--from tls/,auth/]
-//     [--since COMMIT]
+//   deno run -A tests/tools/draw_mutants.ts [--seed 1] [--count 100] [--only 7,12]
+//     [--from codec/,server/] [--since COMMIT] [--quick]
 
 import { execFileSync } from "node:child_process";
 import { createHash } from "node:crypto";
 import * as fs from "node:fs";
-import { basename, join } from "node:path";
+import { basename, dirname, join, relative } from "node:path";
 import process from "node:process";
 import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
+import { batchesOf, setOf } from "../runner/batches.ts";
 import type { FileResult } from "../runner/results.ts";
 import { Seeded } from "../support/generate.ts";
 import { HARMLESS } from "./harmless_mutants.ts";
 import { ProjectCopy, ROOT } from "./project_copy.ts";
 
 /**
- * Beginnings of paths below lib/, and of those of their tests. Quick tests come first. A source
- * without a row takes the tests of its folder.
+ * Beginnings of paths below lib/, and of the tests that follow the quick tests of their directory.
+ * A beginning of tests counts both below tests/ and below tests/system/. A source without a row
+ * takes the system tests of its directory.
  */
 export const AREAS: readonly (readonly [sources: string[], tests: string[]])[] = [
-  // Decisions about data. Each has a table of rows, which comes before the tests of whole servers.
-  [["server/zab/election/empty_voter_check.ts"], ["peer/empty_voter_steps"]],
-  [["server/peer/empty_voter.ts"], [
-    "peer/empty_voter_steps",
-    "peer/empty_voter_test",
-    "peer/late_data",
-  ]],
-  [["server/store/emptiness.ts", "server/store/mark.ts"], ["store/mark", "peer/lost_files"]],
+  [["std/"], ["codec/"]],
+  // The server
+  [["server/admin/health.ts"], ["sim/verdict", "cli/status"]],
+  [["server/admin/outlook.ts"], ["peer/late_loop"]],
+  [["server/admin/silence.ts", "server/admin/unknowns.ts"], ["remote/silence_test"]],
+  [["server/admin/usage_page.ts"], ["cli/top"]],
+  [["server/auth/"], ["requests/sasl"]],
+  [["server/peer/guest/"], ["peer/guest", "sim/guests"]],
+  [["server/peer/self_test/"], ["sim/verdict"]],
+  [["server/requests/accounting.ts"], ["cli/top"]],
+  [["server/requests/inspect.ts"], ["admin/four_letter", "admin/pages"]],
+  [["server/requests/keeping.ts"], ["peer/client_hold", "peer/keeping", "peer/audit"]],
+  [["server/requests/leases.ts", "server/requests/lapsed_holders.ts"], ["peer/client_lease"]],
   [
-    ["needed_files", "file_keeper", "foreign_files"].map((name) => `server/store/${name}.ts`),
+    ["limits", "client_room", "write_room", "usage", "refusals"]
+      .map((name) => `server/requests/${name}.ts`),
+    ["peer/memory"],
+  ],
+  [["server/requests/moves.ts"], ["peer/moves"]],
+  [["server/requests/parting.ts"], ["peer/planned_stop", "peer/step_down_test"]],
+  [
+    ["server/store/asking.ts", "server/store/folder_sizes.ts"],
+    ["peer/blocking_calls", "peer/frozen_disk"],
+  ],
+  [["server/store/emptiness.ts", "server/store/mark.ts"], ["peer/lost_files"]],
+  [
+    ["needed_files", "file_keeper", "foreign_files", "store"].map((name) =>
+      `server/store/${name}.ts`
+    ),
     ["peer/removed_files"],
   ],
-  [["server/store/mend.ts"], ["store/survey", "store/recovery"]],
+  [["server/store/read_ahead.ts"], ["peer/frozen_disk"]],
+  [["server/tls/"], ["tls/", "host/member_names", "host/tls_test"]],
+  [["server/tree/landmarks.ts"], ["peer/lost_history"]],
+  [["server/usage/"], ["usage/", "observe/top", "requests/accounting", "cli/top"]],
+  [["server/zab/beat.ts"], ["peer/lease"]],
+  [["server/zab/election/empty_voter_check.ts"], ["peer/empty_voter_steps"]],
   [
-    ["descent", "beginning", "losses"].map((name) => `tools/backup/${name}.ts`),
-    ["backup/loss_files", "backup/descent_test", "backup/beginning_test", "backup/losses_test"],
+    ["server/zab/election/departures.ts"],
+    ["peer/client_hold", "peer/arrivals", "peer/keeping", "peer/dead_leader"],
   ],
+  [["server/zab/election/silence.ts"], ["peer/silent_leader", "peer/short_outage"]],
+  [["server/zab/leader/leader.ts"], ["peer/slow_sync"]],
+  [["server/zab/leader/proof.ts"], ["peer/client_lease"]],
+  // The tools
   [
     ["runs", "falls", "deletions", "place_of_state"].map((name) => `tools/backup/${name}.ts`),
-    ["backup/falls", "backup/runs", "backup/deletions", "backup/place_of_state", "undo/deletions"],
+    ["undo/deletions"],
   ],
   [
     ["tools/backup/aftermath.ts", "cli/data/accident.ts"],
     ["undo/taken_items", "undo/one_event", "undo/deletions", "undo/accidents"],
   ],
-  [["tools/undo/origin.ts"], ["undo/target"]],
-  [["server/requests/leases.ts", "server/requests/lapsed_holders.ts"], [
-    "requests/lease_rules",
-    "requests/leases_test",
-    "peer/client_lease",
-  ]],
-  [["server/requests/moves.ts"], ["requests/keeping", "peer/moves"]],
-  [["server/zab/leader/leader.ts"], ["zab/leader", "peer/slow_sync", "zab/"]],
-  [["server/zab/leader/proof.ts"], ["zab/leader_test", "peer/client_lease"]],
-  [
-    ["server/admin/page_auth.ts", "server/admin/hiding.ts"],
-    ["admin/page_auth", "admin/pages", "admin/four_letter"],
-  ],
-  [["server/tls/member_names.ts"], ["host/member_names"]],
-  [
-    ["host/tls/tls_feed.ts", "host/net/link_stream.ts"],
-    ["host/tls_feed", "host/http", "host/poller", "host/tls_epoll"],
-  ],
-  [
-    ["server/tls/"],
-    [
-      "tls/chain",
-      "tls/certificate",
-      "tls/revocation",
-      "tls/rare",
-      "tls/",
-      "host/member_names",
-      "host/tls_test",
-    ],
-  ],
-  [["server/auth/"], ["auth/", "requests/sasl"]],
-  [["tools/undo/"], ["undo/", "cli/restore"]],
   [["tools/backup/"], ["backup/", "cli/restore", "undo/deletions", "cli/backup", "cli/histories"]],
-  [["tools/feed/"], ["feed/", "backup/simulated"]],
-  [
-    ["client/"],
-    ["requests", "connection", "recipes", "watches", "session", ""].map((name) => `client/${name}`),
-  ],
-  [["server/admin/outlook.ts"], ["peer/late_loop", "admin/"]],
-  [["server/requests/inspect.ts"], ["admin/four_letter", "admin/pages", "requests/"]],
-  [["server/store/store.ts"], ["store/store", "peer/removed_files", "store/"]],
-  [["host/launch/members.ts"], ["testbed/taken_ports", "launch/", "cli/ensemble"]],
-  [["server/admin/health.ts"], ["admin/health", "sim/verdict", "cli/status"]],
-  [
-    ["limits", "client_room", "write_room", "usage", "refusals"].map((name) =>
-      `server/requests/${name}.ts`
-    ),
-    ["requests/room", "requests/limits", "peer/memory"],
-  ],
-  [["server/peer/links/election.ts"], ["peer/multi_address", "peer/"]],
-  [["server/peer/links/clients.ts"], ["peer/client_address", "peer/"]],
-  [["server/peer/roles/leader.ts"], ["peer/metrics", "peer/"]],
-  [["server/peer/member.ts"], ["peer/election", "peer/silent_leader", "peer/"]],
-  [["server/peer/membership_files.ts"], ["peer/memberships", "peer/reconfig"]],
-  [["server/peer/peer.ts"], ["peer/keeping", "peer/"]],
-  [["server/peer/settings.ts"], ["peer/observer_master", "peer/"]],
-  [["server/peer/guest/"], ["peer/guest_search", "peer/guest", "sim/guests"]],
-  [["sim/checks.ts"], ["sim/checks", "sim/seeds"]],
-  [["sim/script"], ["sim/scripts"]],
-  // The hold
-  [["server/requests/keeping.ts"], [
-    "requests/keeping",
-    "peer/client_hold",
-    "peer/keeping",
-    "peer/audit",
-  ]],
-  [
-    ["server/peer/client_hold.ts", "server/zab/election/departures.ts"],
-    ["peer/client_hold", "peer/arrivals", "peer/keeping", "peer/dead_leader"],
-  ],
-  [["server/peer/links/lobby.ts"], ["peer/arrivals", "peer/clients"]],
-  // The step-down
-  [["server/peer/step_down.ts", "server/peer/roles/hand_over.ts"], [
-    "peer/hand_over",
-    "peer/step_down_test",
-  ]],
+  [["tools/feed/"], ["backup/simulated"]],
+  [["tools/remote/outlooks.ts", "tools/remote/outside.ts"], ["sim/verdict"]],
   [
     ["cli/step_down.ts", "tools/remote/step_down.ts", "tools/remote/admin_login.ts"],
-    ["remote/step_down", "cli/step_down_outcomes", "cli/step_down_test"],
+    ["remote/step_down", "cli/step_down"],
   ],
-  // The self-tests
-  [["server/peer/self_test/files.ts"], ["peer/removed_files", "peer/routine", "peer/self_test"]],
-  [["server/peer/self_test/"], [
-    "peer/routine",
-    "peer/self_test",
-    "peer/voter_tests",
-    "sim/verdict",
-  ]],
-  [["server/admin/prospects.ts", "server/admin/next_election.ts"], [
-    "admin/prospects",
-    "admin/health",
-  ]],
-  [["tools/remote/outlooks.ts", "tools/remote/outside.ts"], ["remote/out", "sim/verdict"]],
-  // The dry run
+  [["tools/remote/tls_mismatch.ts"], ["admin/health", "remote/silence_test"]],
+  [["tools/remote/usage.ts", "tools/remote/session_rates.ts", "cli/top.ts"], ["cli/top"]],
+  [["tools/undo/"], ["undo/", "cli/restore"]],
+  [["tools/wireshark/"], ["cli/cli_test"]],
+  // The system tests of conform, host and cli take minutes for each survivor, so these name some.
+  [
+    [
+      ...["judge", "chance", "expect", "changes", "symptoms"]
+        .map((name) => `tools/conform/${name}.ts`),
+      "host/wiring/conform",
+    ],
+    ["conform/expect"],
+  ],
+  [["tools/conform/peer/cases/"], ["conform/peer"]],
+  [["tools/conform/client/cases/"], ["conform/client"]],
+  [["tools/conform/cases/"], ["conform/set_up", "conform/conform"]],
+  [
+    ["tools/conform/answers.ts", "tools/conform/differences.ts"],
+    ["conform/differences", "conform/proxy"],
+  ],
+  [
+    ["tools/conform/blame.ts", "tools/conform/operations.ts"],
+    ["conform/set_up", "conform/applications"],
+  ],
+  [["tools/conform/transcript.ts", "tools/conform/client/missing.ts"], ["conform/transcript"]],
+  [
+    ["tools/conform/applications/findings.ts", "tools/conform/applications/report.ts"],
+    ["conform/applications"],
+  ],
+  [
+    ["host/tls/tls_feed.ts", "host/net/link_stream.ts"],
+    ["host/http", "host/poller", "host/tls_epoll"],
+  ],
+  [["host/net/epoll/", "host/loop_work.ts"], ["host/poller", "host/network", "cli/transport"]],
+  [["host/tls/"], ["host/tls", "host/member_names", "host/split_stores", "host/credentials"]],
+  [
+    [
+      ...["flush_mailbox", "file_thread", "file_calls", "file_queue"],
+      ...["operations", "pool", "steps", "thread_program"],
+    ].map((name) => `host/disk/${name}.ts`),
+    ["host/drivers", "host/disk"],
+  ],
+  [["host/launch/members.ts"], ["testbed/taken_ports", "launch/", "cli/ensemble"]],
   [
     ["host/wiring/rehearsal.ts", "host/disk/untouched_disk.ts"],
     ["host/untouched_disk", "peer/misfits", "cli/dry_run_outcomes"],
@@ -154,145 +140,32 @@ export const AREAS: readonly (readonly [sources: string[], tests: string[]])[] =
     ],
     ["cli/running_server", "cli/dry_run_test", "cli/losses_test", "cli/dry_run_outcomes"],
   ],
-  [["host/wiring/loopback_check.ts"], ["cli/loopback"]],
-  // Commands. All tests of their folder would take a quarter of an hour for each survivor.
-  [["cli/data/restore_into.ts"], ["undo/undo", "undo/", "cli/restore", "cli/histories"]],
-  [
-    ["cli/data/restore.ts"],
-    ["cli/restore", "cli/histories", "undo/deletions", "undo/target", "undo/undo"],
-  ],
-  [["cli/data/inspect.ts"], ["cli/inspect", "cli/histories", "cli/progress"]],
-  [["cli/data/init.ts"], ["cli/deploy", "cli/linked_paths", "cli/other_owner", "cli/file_modes"]],
-  [["cli/data/server_folders.ts"], ["cli/purge", "cli/repair", "cli/histories"]],
-  [["cli/main.ts"], ["cli/cli_test", "cli/spelling", "cli/serve_test"]],
-  [["cli/frame/show.ts"], ["cli/inspect", "cli/histories", "cli/restore", "cli/secrets"]],
   [
     ["host/wiring/tls_settings.ts"],
     ["host/tls_versions", "host/split_stores", "host/member_names", "cli/tls", "cli/reload"],
   ],
+  [["cli/data/restore_into.ts"], ["undo/", "cli/restore"]],
+  [["cli/data/restore.ts"], ["cli/restore", "undo/deletions", "undo/target", "undo/undo"]],
+  [["cli/data/init.ts"], ["cli/deploy", "cli/linked_paths", "cli/other_owner", "cli/file_modes"]],
+  [["cli/main.ts"], ["cli/cli_test", "cli/serve_test"]],
+  [["cli/frame/show.ts"], ["cli/restore", "cli/secrets"]],
   [["cli/decode/"], ["capture/output", "capture/files", "capture/summary", "cli/tls"]],
   [["cli/observe/"], ["observe/", "cli/signals", "cli/observe", "cli/backup"]],
   [["cli/serve/serve.ts"], ["cli/serve", "cli/lock", "cli/signals", "cli/reload"]],
-  // A silent leader, the planned stop, and the watch for lost data
-  [
-    [
-      "server/zab/election/silence.ts",
-      "server/peer/silence_watch.ts",
-    ],
-    ["zab/silence", "peer/silent_leader", "peer/short_outage"],
-  ],
-  [["server/zab/beat.ts"], ["zab/beat", "peer/lease"]],
-  [["server/peer/planned_stop.ts", "server/requests/parting.ts"], [
-    "peer/planned_stop",
-    "peer/step_down_test",
-  ]],
-  [["server/peer/loss_watch.ts", "server/tree/landmarks.ts"], ["peer/lost_history"]],
-  // Sockets and files
-  [
-    ["host/net/epoll/", "host/loop_work.ts"],
-    ["host/epoll_link", "host/poller", "host/chunks", "host/network", "cli/transport"],
-  ],
-  [["host/tls/"], ["host/tls", "host/member_names", "host/split_stores", "host/credentials"]],
-  [
-    [
-      "flush_mailbox",
-      "file_thread",
-      "file_calls",
-      "file_queue",
-      "operations",
-      "pool",
-      "steps",
-      "thread_program",
-    ].map((
-      name,
-    ) => `host/disk/${name}.ts`),
-    ["host/call_order", "host/drivers", "host/flush_mailbox", "host/rolling_file", "host/disk"],
-  ],
-  [["host/system/memory_groups.ts"], ["host/memory_groups"]],
-  [["server/store/read_ahead.ts"], ["store/read_ahead", "peer/frozen_disk"]],
-  [
-    ["server/store/asking.ts", "server/store/folder_sizes.ts"],
-    ["store/disk_space", "store/store", "peer/blocking_calls", "peer/frozen_disk"],
-  ],
-  // The account of usage, and the log lines about clients
-  [["server/usage/"], ["usage/", "observe/top", "requests/accounting", "cli/top"]],
-  [["server/requests/accounting.ts"], ["requests/accounting", "requests/slow_requests", "cli/top"]],
-  [["server/requests/slow_requests.ts", "server/requests/long_lists.ts"], [
-    "requests/slow_requests",
-  ]],
-  [["server/requests/session_troubles.ts"], ["requests/session_troubles"]],
-  [["tools/remote/usage.ts", "server/admin/usage_page.ts", "cli/top.ts"], ["cli/top"]],
-  [["tools/remote/session_rates.ts"], ["remote/session_rates", "cli/top"]],
-  // The causes of a member's silence
-  [
-    ["server/admin/silence.ts", "server/admin/unknowns.ts", "tools/remote/tls_mismatch.ts"],
-    ["admin/health", "remote/silence_test"],
-  ],
-  // The findings of the decoder
-  [
-    [
-      "tools/capture/incidents/applications/",
-      "tools/capture/incidents/tree/",
-      "tools/capture/protocols/parts.ts",
-      "tools/capture/protocols/repeats.ts",
-    ],
-    ["capture/applications", "capture/usage", "capture/tree_state", "capture/limits"],
-  ],
-  [
-    ["explanations", "link_end", "restarts"].map((name) =>
-      `tools/capture/incidents/findings/${name}.ts`
-    ),
-    ["findings", "incidents", "tcp", "fates", "applications", "sim"].map((name) =>
-      `capture/${name}`
-    ),
-  ],
-  [["tools/capture/incidents/findings/"], ["capture/findings", "capture/fates", "capture/"]],
-  // The codecs and the conformance kit
-  [["codec/wire/port_codecs.ts", "codec/wire/message_check.ts"], [
-    "wire/port_codecs",
-    "wire/vectors",
-  ]],
-  [
-    [
-      ...["judge", "chance", "expect", "changes", "symptoms"].map((name) =>
-        `tools/conform/${name}.ts`
-      ),
-      "host/wiring/conform",
-    ],
-    ["conform/expect"],
-  ],
-  [["tools/conform/peer/cases/"], ["conform/cases", "conform/peer"]],
-  [["tools/conform/client/cases/"], ["conform/cases", "conform/client"]],
-  [["tools/conform/cases/"], [
-    "conform/cases",
-    "conform/set_up",
-    "conform/conform",
-    "conform/wrong",
-  ]],
-  [["tools/conform/answers.ts", "tools/conform/differences.ts"], [
-    "conform/differences",
-    "conform/proxy",
-  ]],
-  [["tools/conform/blame.ts", "tools/conform/operations.ts"], [
-    "conform/set_up",
-    "conform/applications",
-  ]],
-  [["tools/conform/transcript.ts", "tools/conform/client/missing.ts"], ["conform/transcript"]],
-  [
-    ["tools/conform/applications/findings.ts", "tools/conform/applications/report.ts"],
-    ["conform/applications"],
-  ],
 ];
 
-/** The tests of the folders of lib/ that have no namesake in tests/. */
-const TESTED_ELSEWHERE: Readonly<Record<string, string>> = {
-  wiring: "cli/",
-  std: "codec/std",
-  records: "codec/",
-  wireshark: "cli/cli_test",
+/** The groups of lib/ in which each directory has tests of its own name. */
+const GROUPS_OF_SUBJECTS = ["server", "tools"];
+/** Directories of other groups that do not take the tests of their group. */
+const SUBJECTS: Readonly<Record<string, string>> = {
+  "base/text": "text",
+  "codec/txn": "txn",
+  "codec/wire": "wire",
+  "host/launch": "launch",
+  "host/wiring": "cli",
 };
-/** The groups of lib/ whose directories have tests of their own name. */
-const GROUPS_OF_SUBJECTS = ["base", "codec", "server", "tools", "host"];
+/** These run whole servers, so of the distant tests they are the likeliest to find a mutant. */
+const WIDEST_TESTS = ["peer/", "sim/", "requests/"];
 /** Generated code, and a file of interfaces. */
 const NOT_DRAWN = ["codec/records/", "tools/web/built.ts", "ports.ts"];
 
@@ -403,16 +276,37 @@ function draw(seed: number, count: number, files: readonly string[]): Drawn[] {
   }).slice(0, count);
 }
 
-/** The test with the name of the source comes first, unless the area gives it another place. */
-export function nearestTests(file: string): string[] {
+function subjectOf(file: string): string {
   const [group, directory] = file.split("/");
-  const isSubject = (name: string): boolean =>
-    name in TESTED_ELSEWHERE || fs.existsSync(join(ROOT, "tests", name));
-  const folder = GROUPS_OF_SUBJECTS.includes(group) && isSubject(directory) ? directory : group;
-  const tests = AREAS.find(([sources]) => sources.some((start) => file.startsWith(start)))?.[1] ??
-    [TESTED_ELSEWHERE[folder] ?? `${folder}/`];
-  const namesake = `${folder}/${basename(file, ".ts")}_test`;
-  return filesOf("tests", tests.includes(namesake) ? tests : [namesake, ...tests], "_test.ts");
+  return GROUPS_OF_SUBJECTS.includes(group)
+    ? directory
+    : SUBJECTS[`${group}/${directory}`] ?? group;
+}
+
+/** The tests with these beginnings, in the groups that share a process. */
+function runsOf(beginnings: readonly string[]): string[][] {
+  const read = (path: string): string => fs.readFileSync(join(ROOT, path), "utf8");
+  const runs = beginnings.flatMap((start) =>
+    batchesOf(filesOf("tests", [start], "_test.ts").map((test) => `tests/${test}`), read)
+  ).map(({ files }) => files.map((path) => relative("tests", path)));
+  return [...new Map(runs.map((tests) => [tests.join(), tests])).values()];
+}
+
+/**
+ * The runs for a mutant of this source, nearest first: the quick test of its name, the quick tests
+ * of its directory, and the tests of its area. With `isQuick`, the rest of the quick set takes the
+ * place of the system tests.
+ */
+export function nearestTests(file: string, isQuick = false): string[][] {
+  const subject = subjectOf(file);
+  const namesake = `${subject}/${basename(file, ".ts")}_test`;
+  const area = AREAS.find(([sources]) => sources.some((start) => file.startsWith(start)))?.[1] ??
+    [`${subject}/`];
+  const near = [namesake, `${subject}/`, ...area];
+  if (!isQuick) return runsOf([...near, ...[namesake, ...area].map((start) => `system/${start}`)]);
+  // The files at the top of tests/ read the text of the code, and would fail for a line's length.
+  return runsOf([...near, ...WIDEST_TESTS, ""])
+    .filter(([test]) => test.includes("/") && setOf(`tests/${test}`) === "quick");
 }
 
 /** Results on the present sources and tests. They outlive the process. */
@@ -457,33 +351,36 @@ export async function repeatedFailures(
 }
 
 /** The test that fails or hangs with this mutant; null: it survives. */
-async function finderOf({ file, source }: Drawn, copy: ProjectCopy, journal: Journal) {
+async function finderOf(mutant: Drawn, isQuick: boolean, copy: ProjectCopy, journal: Journal) {
+  const { file, source } = mutant;
   const id = createHash("sha256").update(source).digest("hex");
-  for (const test of nearestTests(file)) {
+  for (const tests of nearestTests(file, isQuick)) {
+    const name = tests.length === 1 ? tests[0] : `${dirname(tests[0])}/`;
     const measure = async (): Promise<number> => {
-      const { failed, wallSeconds } = await copy.run(test, UNCHANGED_LIMIT_MS);
-      if (failed.length > 0) throw new Error(`${test} fails without a mutant: ${failed[0]}`);
+      const { failed, wallSeconds } = await copy.run(tests, UNCHANGED_LIMIT_MS);
+      if (failed.length > 0) throw new Error(`${name} fails without a mutant: ${failed[0]}`);
       return 10_000 + 3000 * wallSeconds;
     };
-    const run = (limitMs: number) => copy.run(test, limitMs, new Map([[file, source]]));
-    const limitMs = await journal.once(test, measure);
+    const run = (limitMs: number) => copy.run(tests, limitMs, new Map([[file, source]]));
+    const limitMs = await journal.once(`${tests}`, measure);
     const failed = await journal.once(
-      `${id} ${test}`,
+      `${id} ${tests}`,
       () => repeatedFailures(run, limitMs, measure),
     );
-    if (failed.length > 0) return `${test}: ${brief(failed[0])}`;
+    if (failed.length > 0) return `${name}: ${brief(failed[0])}`;
   }
   return null;
 }
 
 async function main(): Promise<void> {
   const text = { type: "string" } as const;
-  const { seed = "1", count = "100", only, since, from = [""] } = parseArgs({
+  const { seed = "1", count = "100", only, since, quick = false, from = [""] } = parseArgs({
     options: {
       seed: text,
       count: text,
       only: text,
       since: text,
+      quick: { type: "boolean" },
       from: { ...text, multiple: true },
     },
   }).values;
@@ -507,7 +404,7 @@ async function main(): Promise<void> {
   const sum = { found: 0, harmless: 0, SURVIVED: 0 };
   for (const [at, mutant] of mutants.entries()) {
     if (only?.split(",").includes(`${at + 1}`) === false) continue;
-    const by = await finderOf(mutant, copy, journal);
+    const by = await finderOf(mutant, quick, copy, journal);
     const outcome = by !== null ? "found" : mutant.key in HARMLESS ? "harmless" : "SURVIVED";
     sum[outcome] += 1;
     console.log(`${at + 1} ${outcome} (line ${mutant.line}) ${mutant.key}`);

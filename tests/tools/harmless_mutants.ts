@@ -12,7 +12,7 @@ export const HARMLESS: Readonly<Record<string, string>> = {
     "Watches.until only negates the result",
   "tools/conform/applications/findings.ts: lacks === undefined → false":
     "in findingsOf: no application needs the operation `undefined`, so gathered drops that finding",
-  'conform/client/cases/replies.ts: [] → ["Stryker was here"]':
+  'tools/conform/client/cases/replies.ts: [] → ["Stryker was here"]':
     "in `held`, which is searched for operations: a text equals none",
   'host/disk/file_queue.ts: "" → "Stryker was here!"':
     "the name of a step is only read together with an error",
@@ -20,18 +20,20 @@ export const HARMLESS: Readonly<Record<string, string>> = {
     "without an audit log, release passes the list to nobody",
   "server/requests/keeping.ts: kept === undefined → false":
     "both callers of #closeNext stop when no connection is left",
-  'requests/long_lists.ts: "" → "Stryker was here!"': "no leader commits a create without a path",
+  'server/requests/long_lists.ts: "" → "Stryker was here!"':
+    "no leader commits a create without a path",
   "sim/checks.ts: node.peer?.tree → node.peer.tree": "in syncing: only a running member syncs",
-  'store/file_keeper.ts: file.kind === "epoch" → true':
+  'server/store/file_keeper.ts: file.kind === "epoch" → true':
     "only an epoch file has the name that is compared next",
   "testbed/member.ts: adminPort === null → false":
     "a member has no admin port only if its AdminServer is off, and then nothing reads the setting",
   "tools/undo/writer.ts: saved.parent?.isAbove → saved.parent.isAbove":
     "only the root has no parent, and no plan creates it",
-  'zab/learner/learner.ts: "UNSUPPORTED" → ""': "step catches the fault, and uses only its message",
-  'zab/serving/learners.ts: learner.stage === "catchingUp" && learner.plan !== null → learner.stage === "catchingUp" || learner.plan !== null':
+  'server/zab/learner/learner.ts: "UNSUPPORTED" → ""':
+    "step catches the fault, and uses only its message",
+  'server/zab/serving/learners.ts: learner.stage === "catchingUp" && learner.plan !== null → learner.stage === "catchingUp" || learner.plan !== null':
     "it weakens an assertion that always holds",
-  'peer/guest/guest.ts: "TIMEOUT" → ""':
+  'server/peer/guest/guest.ts: "TIMEOUT" → ""':
     "#connect only asks whether the code is LENGTH, and logs the message",
   "server/peer/member.ts: lastSeen !== null → true":
     "in reconfigProposed: an assertion that always holds",

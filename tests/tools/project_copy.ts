@@ -5,6 +5,7 @@ import * as fs from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
+import { entryOf } from "../runner/batches.ts";
 import { runFile } from "../runner/file_run.ts";
 import type { FileResult } from "../runner/results.ts";
 import { denoPath } from "../support/servers/zkpeer.ts";
@@ -27,9 +28,12 @@ export class ProjectCopy {
     for (const name of LINKED) fs.symlinkSync(join(ROOT, name), join(this.dir, name));
   }
 
-  /** Runs a file below tests/ up to its first failure. `sources` replace files below lib/. */
+  /**
+   * Runs files below tests/ in one process, up to the first failure. `sources` replace files below
+   * lib/.
+   */
   async run(
-    test: string,
+    tests: readonly string[],
     limitMs: number,
     sources: ReadonlyMap<string, string> = new Map(),
   ): Promise<FileResult> {
@@ -37,7 +41,9 @@ export class ProjectCopy {
     for (const [file, text] of sources) fs.writeFileSync(join(cwd, "lib", file), text);
     try {
       const how = { runtime: "deno", executable: denoPath(), stopsAtFailure: true, env } as const;
-      return await runFile({ ...how, file: `tests/${test}`, cwd, log: join(cwd, "log"), limitMs });
+      const files = tests.map((test) => join(cwd, "tests", test));
+      const file = entryOf({ files }, join(cwd, "all.mjs"));
+      return await runFile({ ...how, file, cwd, log: join(cwd, "log"), limitMs });
     } finally {
       for (const file of sources.keys()) fs.cpSync(join(ROOT, "lib", file), join(cwd, "lib", file));
     }

@@ -16,6 +16,7 @@ import {
   sourcesFrom,
 } from "../../tools/draw_mutants.ts";
 import { GUARD_MUTANTS, RECIPE_MUTANTS } from "../../tools/guard_mutants.ts";
+import { HARMLESS } from "../../tools/harmless_mutants.ts";
 import { sourcesOf } from "../../tools/mutants.ts";
 import { ProjectCopy, ROOT } from "../../tools/project_copy.ts";
 
@@ -30,7 +31,7 @@ it("each area of a draw has its sources and its tests", () => {
   for (const [sources, tests] of AREAS) {
     for (const start of sources) assert.notDeepEqual(filesOf("lib", [start], ".ts"), [], start);
     for (const start of tests) {
-      assert.notDeepEqual(filesOf("tests", [start], "_test.ts"), [], start);
+      assert.notDeepEqual(filesOf("tests", [start, `system/${start}`], "_test.ts"), [], start);
     }
   }
 });
@@ -57,7 +58,9 @@ it("every source is drawn without being listed, and has tests", () => {
   for (const directory of new Set(sources.map((file) => dirname(file)))) {
     assert.notDeepEqual(nearestTests(`${directory}/new_file.ts`), [], directory);
   }
-  assert.deepEqual(nearestTests("server/zab/new_file.ts"), filesOf("tests", ["zab/"], "_test.ts"));
+  assert.deepEqual(nearestTests("server/zab/new_file.ts"), [
+    filesOf("tests", ["zab/"], "_test.ts"),
+  ]);
 });
 
 it("a draw since a commit takes the changed and the new files", { skip: lacking("git") }, (t) => {
@@ -85,12 +88,26 @@ it("a copy of the project has all that tests read, such as the README", (t) => {
   assert.deepEqual(needed.filter((name) => !existsSync(join(copy.dir, name))), []);
 });
 
-it("a source's own test runs first, unless its area has quicker ones before it", () => {
-  assert.equal(nearestTests("client/watches.ts")[0], "client/watches_test.ts");
-  assert.deepEqual(nearestTests("server/peer/step_down.ts"), [
-    "peer/hand_over_test.ts",
-    "peer/step_down_test.ts",
+it("a source's own test runs first, then the quick ones of its directory, then its area", () => {
+  assert.deepEqual(nearestTests("server/zab/leader/proof.ts"), [
+    ["zab/proof_test.ts"],
+    filesOf("tests", ["zab/"], "_test.ts"),
+    ["system/peer/client_lease_test.ts"],
   ]);
+});
+
+it("a draw for the quick set runs all of its directories, nearest first, and nothing else", () => {
+  const runs = nearestTests("server/zab/leader/proof.ts", true);
+  assert.deepEqual(runs.slice(0, 2), nearestTests("server/zab/leader/proof.ts").slice(0, 2));
+  assert.deepEqual(
+    [...new Set(runs.flat())].sort(),
+    filesOf("tests", [""], "_test.ts").filter((test) => /^(?!system|interop|soak)\w+\//.test(test)),
+  );
+});
+
+it("each harmless mutant names a source", () => {
+  const files = Object.keys(HARMLESS).map((key) => key.split(": ")[0]);
+  assert.deepEqual(files.filter((file) => !existsSync(join(ROOT, "lib", file))), []);
 });
 
 it("a drawn mutant is found only by a failure that repeats under the present load", async () => {
