@@ -1,7 +1,7 @@
 // `zkpeer step-down`: moves the leadership to another member, without stopping any.
 
 import { healthOf, mayStop } from "../server/admin/health.ts";
-import { leaderOf, sidsOf, type Sight, withRole } from "../server/admin/sight.ts";
+import { type EnsembleView, leaderOf, sidsOf, withRole } from "../server/admin/ensemble_view.ts";
 import { addressText } from "../base/address.ts";
 import type { Sid } from "../base/ids.ts";
 import type { Millis } from "../base/time.ts";
@@ -47,19 +47,19 @@ export const stepDown = command({
     );
     const within = options.timeout;
     const monitor = new Monitor(target, { within, testsWithin: TESTS_MS, isThorough: true });
-    const sight = await monitor.look();
+    const view = await monitor.look();
     const places = monitor.serving.flatMap(({ sid, probe }) =>
       sid === null ? [] : { ...probe.place, sid }
     );
-    const leader = places.find(({ sid }) => sid === leaderOf(sight.members)?.sid);
-    if (leader === undefined) return end(1, whyNoLeader(sight));
+    const leader = places.find(({ sid }) => sid === leaderOf(view.members)?.sid);
+    if (leader === undefined) return end(1, whyNoLeader(view));
     const name = `member ${leader.sid}`;
     if (to === leader.sid) {
-      const hasQuorum = sight.rule?.holds(sidsOf(withRole(sight.members, "leader", "follower")));
+      const hasQuorum = view.rule?.holds(sidsOf(withRole(view.members, "leader", "follower")));
       if (hasQuorum) return end(0, `${name} leads already`);
       return end(1, `${name} says that it leads, but no quorum was seen; ${SEE_STATUS}`);
     }
-    const refusal = whyStay(sight, leader.sid, to);
+    const refusal = whyStay(view, leader.sid, to);
     if (refusal !== null) return end(1, `${name} still leads: ${refusal}`);
     if (io.signal.aborted) return end(1, `${name} still leads: the command was interrupted`);
 
@@ -85,28 +85,28 @@ export const stepDown = command({
 
 const SEE_STATUS = "see zkpeer status";
 
-function whyNoLeader(sight: Sight): string {
-  if (withRole(sight.members, "standalone").length > 0) {
+function whyNoLeader(view: EnsembleView): string {
+  if (withRole(view.members, "standalone").length > 0) {
     return "the server stands alone, so no other can lead";
   }
-  const { findings } = healthOf(sight);
+  const { findings } = healthOf(view);
   const worst = findings.find(({ members }) => members.length > 0) ?? findings.at(0);
   const cause = worst === undefined ? "" : `: ${worst.reason}; ${worst.advice}`;
   return `no single leader was found${cause}; ${SEE_STATUS}`;
 }
 
 /** What can be seen from outside. The leader checks again what it knows itself. */
-function whyStay(sight: Sight, leader: Sid, to: Sid | null): string | null {
-  const voters = sight.rule?.voters;
+function whyStay(view: EnsembleView, leader: Sid, to: Sid | null): string | null {
+  const voters = view.rule?.voters;
   if (to !== null && voters?.has(to) === false) {
     throw new Refusal(`member ${to} cannot lead; the voters are ${[...voters].join(", ")}`);
   }
-  if (leaderOf(sight.members)?.facts.isZkpeer !== true) {
+  if (leaderOf(view.members)?.facts.isZkpeer !== true) {
     return "it is a Java server, which cannot step down; restart it to get another leader";
   }
-  if (to !== null && !withRole(sight.members, "follower").some(({ sid }) => sid === to)) {
+  if (to !== null && !withRole(view.members, "follower").some(({ sid }) => sid === to)) {
     return `member ${to} was not seen to follow it; ${SEE_STATUS}`;
   }
-  const { isSafe, reason } = mayStop(sight, leader);
+  const { isSafe, reason } = mayStop(view, leader);
   return isSafe ? null : `the others could not take over: ${reason}`;
 }

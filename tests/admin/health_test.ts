@@ -5,7 +5,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { servingFacts } from "../../lib/server/admin/facts.ts";
 import { healthOf, mayStop } from "../../lib/server/admin/health.ts";
-import { lagOf } from "../../lib/server/admin/sight.ts";
+import { lagOf } from "../../lib/server/admin/ensemble_view.ts";
 import { statusOf } from "../../lib/server/admin/status.ts";
 import { skippedChecks } from "../../lib/server/admin/unknowns.ts";
 import { parseMembership } from "../../lib/server/config/dynamic_config.ts";
@@ -24,7 +24,7 @@ const facts = (mode: string, gauges = {}) =>
  * r refuses the question, s is slow, t needs TLS, c closes the connection, x is down,
  * ? was not asked.
  */
-function sight(letters: string, more: string | null = "", gauges = {}) {
+function view(letters: string, more: string | null = "", gauges = {}) {
   const modes = { L: "leader", F: "follower", O: "observer", R: "read-only", S: "standalone" };
   const states = { l: "looking", r: "refusing", s: "slow", t: "needs-tls", c: "closed" };
   const members = [...letters].map((letter, i) =>
@@ -46,7 +46,7 @@ function sight(letters: string, more: string | null = "", gauges = {}) {
 }
 
 /** Changes fields of some members, and of their facts. The keys are sids. */
-function having(changes, seen = sight("LFF")) {
+function having(changes, seen = view("LFF")) {
   const members = seen.members.map((member) => {
     const change = changes[member.sid];
     return { ...member, ...change, facts: { ...member.facts, ...change?.facts } };
@@ -69,26 +69,26 @@ const WARNED = tested("flaws", "certificate-ends");
 
 describe("the health of an ensemble", () => {
   const rows = [
-    ["five voters with one down", sight("LFFFx"), "degraded member-down", "12345"],
-    ["four voters with one down", sight("LFFx"), "degraded member-down no-spare-voter", "4"],
-    ["observers in place of voters", sight("LxxOO"), "down no-quorum member-down member-down", ""],
-    ["two voters and an observer", sight("LFO"), "healthy", "3"],
-    ["a heavy voter", sight("LFF", "group.1=1:2:3\nweight.1=5"), "healthy", "23"],
-    ["a frozen leader", sight("xFF"), "down no-quorum member-down", ""],
-    ["only read-only members", sight("RRR"), "down no-quorum", ""],
-    ["a member that was not asked", sight("LF?"), "degraded not-asked", "3"],
-    ["a list without a membership", sight("LFF", null), "healthy", ""],
-    ["too short a list", sight("LFF", null, { synced_followers: "4" }), "degraded not-asked", ""],
-    ["an old zoo.cfg", sight("LFF", "", { quorum_size: "5" }), "degraded memberships-differ", ""],
+    ["five voters with one down", view("LFFFx"), "degraded member-down", "12345"],
+    ["four voters with one down", view("LFFx"), "degraded member-down no-spare-voter", "4"],
+    ["observers in place of voters", view("LxxOO"), "down no-quorum member-down member-down", ""],
+    ["two voters and an observer", view("LFO"), "healthy", "3"],
+    ["a heavy voter", view("LFF", "group.1=1:2:3\nweight.1=5"), "healthy", "23"],
+    ["a frozen leader", view("xFF"), "down no-quorum member-down", ""],
+    ["only read-only members", view("RRR"), "down no-quorum", ""],
+    ["a member that was not asked", view("LF?"), "degraded not-asked", "3"],
+    ["a list without a membership", view("LFF", null), "healthy", ""],
+    ["too short a list", view("LFF", null, { synced_followers: "4" }), "degraded not-asked", ""],
+    ["an old zoo.cfg", view("LFF", "", { quorum_size: "5" }), "degraded memberships-differ", ""],
     [
       "an old zoo.cfg of 3.4",
-      sight("LFF", "", { synced_followers: "3" }),
+      view("LFF", "", { synced_followers: "3" }),
       "degraded memberships-differ",
       "",
     ],
     [
       "a follower that the leader has dropped",
-      sight("LFF", "", { synced_followers: "1" }),
+      view("LFF", "", { synced_followers: "1" }),
       "degraded member-outside",
       "",
     ],
@@ -103,19 +103,19 @@ describe("the health of an ensemble", () => {
   }
 
   it("does not count on a voter with a full disk when another one stops", () => {
-    const seen = sight("LFF");
+    const seen = view("LFF");
     seen.members[2] = unknownMember(3n, "h2:1", facts("follower", { disk_space_low: "1" }));
     assert.deepEqual([1n, 2n, 3n].map((sid) => mayStop(seen, sid).isSafe), [false, false, true]);
   });
 
   it("does not count on a voter that lags when another one stops", () => {
-    const seen = sight("LFF");
+    const seen = view("LFF");
     seen.members[2] = { ...seen.members[2], isLagging: true, lag: 5000 };
     assert.deepEqual([1n, 2n, 3n].map((sid) => mayStop(seen, sid).isSafe), [false, false, true]);
   });
 
   it("says why it cannot compare digests, only of members that tell none", () => {
-    const seen = sight("LFF");
+    const seen = view("LFF");
     seen.members[0] = { ...seen.members[0], digests: new Map() };
     seen.members[1].facts = { ...seen.members[1].facts, release: "3.5.10" };
     const [old, silent, ...more] = healthOf(seen).unknown.filter(({ what }) => /digest/.test(what));
@@ -125,13 +125,13 @@ describe("the health of an ensemble", () => {
   });
 
   it("names the members on each side of a disagreement on the membership", () => {
-    const seen = sight("LFF");
+    const seen = view("LFF");
     seen.members = seen.members.map((member, i) => ({ ...member, membership: "aba"[i] }));
     assert.match(healthOf(seen).reason, /a \(\D*1\D+3\) against b \(\D*2\)/);
   });
 
   it("blames the member whose digest differs from those of the others", () => {
-    const seen = sight("LFF");
+    const seen = view("LFF");
     seen.members = seen.members.map((member, i) => ({
       ...member,
       digests: new Map([[128n, i === 1 ? "b" : "a"]]),
@@ -141,7 +141,7 @@ describe("the health of an ensemble", () => {
   });
 
   it("takes two of four listed voters for no quorum", () => {
-    const codes = (letters) => healthOf(sight(letters, null)).findings.map(({ code }) => code);
+    const codes = (letters) => healthOf(view(letters, null)).findings.map(({ code }) => code);
     assert.deepEqual(codes("LFFx"), ["member-down", "no-spare-voter"]);
     assert.deepEqual(codes("LFFFx"), ["member-down"]);
   });
@@ -166,44 +166,44 @@ describe("the checks", () => {
   /** Each row has the findings with their sids, and perhaps a part of "reason: advice". */
   const checks = {
     "find more than one leader": [
-      [sight("LLF"), "two-leaders:1,2"],
-      [sight("SSS"), "two-leaders:1,2,3"],
+      [view("LLF"), "two-leaders:1,2"],
+      [view("SSS"), "two-leaders:1,2,3"],
     ],
     "say why there is no quorum": [
-      [sight("xx"), "no-quorum member-down:1 member-down:2", /no member answers: check the addr/],
-      [sight("lxl"), "no-quorum member-down:2", /no member that was asked has a leader: start/],
-      [sight("lFl"), "no-quorum member-outside:1 member-outside:3", /no leader answers/],
-      [sight("Lxx"), "no-quorum member-down:2 member-down:3", /1 of 3 voters/],
+      [view("xx"), "no-quorum member-down:1 member-down:2", /no member answers: check the addr/],
+      [view("lxl"), "no-quorum member-down:2", /no member that was asked has a leader: start/],
+      [view("lFl"), "no-quorum member-outside:1 member-outside:3", /no leader answers/],
+      [view("Lxx"), "no-quorum member-down:2 member-down:3", /1 of 3 voters/],
     ],
     "do not take an observer for the hidden leader or for a missing voter": [
-      [{ ...sight("xFFl"), rule: sight("LFF").rule }, "no-quorum member-down:1 member-outside:4"],
+      [{ ...view("xFFl"), rule: view("LFF").rule }, "no-quorum member-down:1 member-outside:4"],
       [
-        { ...sight("Lxxr"), rule: sight("LFF").rule },
+        { ...view("Lxxr"), rule: view("LFF").rule },
         "no-quorum member-down:2 member-down:3 not-asked:4",
       ],
     ],
     "allow for a hidden leader, an oracle, and members that were not asked": [
-      [sight("lFF"), "member-outside:1 no-spare-voter"],
-      [sight("Lx"), "member-down:2 no-spare-voter"],
-      [sight("rrx"), "member-down:3 not-asked:1 not-asked:2", /add srvr to 4lw/],
+      [view("lFF"), "member-outside:1 no-spare-voter"],
+      [view("Lx"), "member-down:2 no-spare-voter"],
+      [view("rrx"), "member-down:3 not-asked:1 not-asked:2", /add srvr to 4lw/],
       [
-        sight("sss"),
+        view("sss"),
         "no-quorum member-down:1 member-down:2 member-down:3",
         /^no quorum can be seen: members 1, 2, 3 did not answer in time: raise --timeout/,
       ],
       [
-        sight("Lss"),
+        view("Lss"),
         "no-quorum member-down:2 member-down:3",
         /^no quorum can be seen: members 2, 3/,
       ],
-      [sight("sxx"), "no-quorum member-down:1 member-down:2 member-down:3", /^no quorum: /],
-      [sight("LFs"), "member-down:3 no-spare-voter", /3 is too slow or frozen.*raise --timeout/],
-      [sight("ccc"), "no-quorum member-down:1 member-down:2 member-down:3", /gives no answer/],
-      [sight("ttt"), "not-asked:1 not-asked:2 not-asked:3", /could not be asked.*--trust-store/],
-      [sight("ttx"), "member-down:3 not-asked:1 not-asked:2"],
-      [sight("L??"), "not-asked:2 not-asked:3", /list the client ports/],
+      [view("sxx"), "no-quorum member-down:1 member-down:2 member-down:3", /^no quorum: /],
+      [view("LFs"), "member-down:3 no-spare-voter", /3 is too slow or frozen.*raise --timeout/],
+      [view("ccc"), "no-quorum member-down:1 member-down:2 member-down:3", /gives no answer/],
+      [view("ttt"), "not-asked:1 not-asked:2 not-asked:3", /could not be asked.*--trust-store/],
+      [view("ttx"), "member-down:3 not-asked:1 not-asked:2"],
+      [view("L??"), "not-asked:2 not-asked:3", /list the client ports/],
       [having({ 1: { address: null } }), ""],
-      [sight("S"), ""],
+      [view("S"), ""],
     ],
     "compare the newest digests that two members share": [
       [hashed("ab", "abc", "a"), ""],
@@ -225,17 +225,17 @@ describe("the checks", () => {
     ],
     "believe the members about the membership, and else the leader's count": [
       [having({ 1: { membership: "a" }, 2: { membership: "b" } }), "memberships-differ"],
-      [having({ 2: { membership: "a" } }, sight("LFF", "", { quorum_size: 4 })), ""],
-      [sight("LFF", "", { quorum_size: 4 }), "memberships-differ", /counts 4 voters.* name 3/],
-      [sight("LFF", "", { quorum_size: 3, synced_followers: 2 }), ""],
+      [having({ 2: { membership: "a" } }, view("LFF", "", { quorum_size: 4 })), ""],
+      [view("LFF", "", { quorum_size: 4 }), "memberships-differ", /counts 4 voters.* name 3/],
+      [view("LFF", "", { quorum_size: 3, synced_followers: 2 }), ""],
     ],
     "tell a member that syncs from one without a link": [
-      [sight("LFFOl", "", { learners: 4 }), "member-syncing:5 no-spare-voter"],
-      [sight("LFFOl", "", { followers: 4 }), "member-syncing:5 no-spare-voter"],
-      [sight("LFFOl", "", { learners: 3 }), "member-outside:5 no-spare-voter"],
-      [sight("LFFlx", "", { learners: 3 }), "member-syncing:4 member-down:5 no-spare-voter"],
-      [sight("LFFFR"), "member-outside:5"],
-      [sight("LFF", "", { synced_followers: 1 }), "member-outside", /only 1 of the 2/],
+      [view("LFFOl", "", { learners: 4 }), "member-syncing:5 no-spare-voter"],
+      [view("LFFOl", "", { followers: 4 }), "member-syncing:5 no-spare-voter"],
+      [view("LFFOl", "", { learners: 3 }), "member-outside:5 no-spare-voter"],
+      [view("LFFlx", "", { learners: 3 }), "member-syncing:4 member-down:5 no-spare-voter"],
+      [view("LFFFR"), "member-outside:5"],
+      [view("LFF", "", { synced_followers: 1 }), "member-outside", /only 1 of the 2/],
     ],
     "find full memories, and full or slow disks": [
       [having({ 2: gauge("memory_low", 1), 3: gauge("memory_low", 0) }), "memory-full:2"],
@@ -247,36 +247,36 @@ describe("the checks", () => {
     ],
     "compare the zxids with that of the leader": [
       [leadingAt(8n, having({ 2: { isLagging: true } })), "member-lags:2", / 2 s .*\(lag 7\)/],
-      [having({ 2: { isLagging: true } }, sight("LFL")), "two-leaders:1,3"],
+      [having({ 2: { isLagging: true } }, view("LFL")), "two-leaders:1,3"],
       [having({ 2: { isAhead: true } }), "member-ahead:2", /after 2 s/],
     ],
     "warn a leader in the last sixteenth of the counter": [
       [leadingAt(0x5efffffffn), ""],
       [leadingAt(0x5f0000000n), "zxid-near-end:1", /0x5f0000000/],
-      [leadingAt(0x5f0000000n, sight("S", null)), ""],
+      [leadingAt(0x5f0000000n, view("S", null)), ""],
     ],
     "name the voters that the quorum needs": [
-      [sight("LFx"), "member-down:3 no-spare-voter", /2 of 3 serve.*not stop members 1, 2 until/],
+      [view("LFx"), "member-down:3 no-spare-voter", /2 of 3 serve.*not stop members 1, 2 until/],
       [having({ 3: FAILED }), "disk-fails:3 no-spare-voter", /of member 1 or member 2: /],
-      [having({ 3: FAILED }, sight("LFF", null)), "disk-fails:3"],
+      [having({ 3: FAILED }, view("LFF", null)), "disk-fails:3"],
       [having({ 2: WARNED, 3: DOUBTED }), "certificate-ends:2"],
-      [having({ 2: WARNED }, sight("LF")), "certificate-ends:2"],
-      [{ ...sight("LFxF"), rule: sight("LFF").rule }, "member-down:3 no-spare-voter"],
+      [having({ 2: WARNED }, view("LF")), "certificate-ends:2"],
+      [{ ...view("LFxF"), rule: view("LFF").rule }, "member-down:3 no-spare-voter"],
       [having({ 3: { sid: null } }), ""],
     ],
     "put a failed test before a member that is down, and a warning after it": [
       [
-        having({ 2: WARNED, 3: FAILED }, sight("LFFFFFx")),
+        having({ 2: WARNED, 3: FAILED }, view("LFFFFFx")),
         "disk-fails:3 member-down:7 certificate-ends:2",
       ],
     ],
     "notice that a list without a membership lacks voters": [
-      [sight("FFF", null), "not-asked", /of the leader is unknown/],
-      [sight("O", null), "not-asked", /of the leader is unknown/],
-      [sight("L", null), "not-asked", /of the other voters is unknown/],
-      [sight("LFO", null), "not-asked"],
-      [sight("LFO", null, { quorum_size: 2 }), ""],
-      [sight("LFF", null, { synced_followers: 3 }), "not-asked"],
+      [view("FFF", null), "not-asked", /of the leader is unknown/],
+      [view("O", null), "not-asked", /of the leader is unknown/],
+      [view("L", null), "not-asked", /of the other voters is unknown/],
+      [view("LFO", null), "not-asked"],
+      [view("LFO", null, { quorum_size: 2 }), ""],
+      [view("LFF", null, { synced_followers: 3 }), "not-asked"],
     ],
   };
   for (const [claim, rows] of Object.entries(checks)) {
@@ -296,11 +296,11 @@ describe("the checks", () => {
 
   it("end in one line, which says what was not checked unless the ensemble is down", () => {
     const rows = [
-      [sight("S", null), /^the only server serves clients; not checked: /],
-      [sight("LFF"), /^all 3 members serve, and any one may fail; not checked: /],
-      [sight("LFO"), /^all 3 members serve, and the quorum needs members 1, 2;/],
-      [sight("LFF", null), /^all 3 listed members serve;/],
-      [sight("xFF"), /^no quorum: no leader answers$/],
+      [view("S", null), /^the only server serves clients; not checked: /],
+      [view("LFF"), /^all 3 members serve, and any one may fail; not checked: /],
+      [view("LFO"), /^all 3 members serve, and the quorum needs members 1, 2;/],
+      [view("LFF", null), /^all 3 listed members serve;/],
+      [view("xFF"), /^no quorum: no leader answers$/],
     ];
     for (const [seen, line] of rows) assert.match(healthOf(seen).reason, line);
   });
@@ -318,9 +318,9 @@ describe("the checks", () => {
       [{ facts: { isZkpeer: false } }, /^free disk space of member 1: .*$/],
       [{ facts: { release: "13.5.0" }, digests: null }, /^digests of member 1: add hash .*$/],
       [{ membership: null }, /^the server.N lines of member 1: .*$/],
-      [{}, /^whether there are more members: .*$/, sight("L", null)],
-      [{}, /^whether there are more members: .*$/, sight("SS", null)],
-      [{ membership: null, digests: null }, /^$/, sight("S", null)],
+      [{}, /^whether there are more members: .*$/, view("L", null)],
+      [{}, /^whether there are more members: .*$/, view("SS", null)],
+      [{ membership: null, digests: null }, /^$/, view("S", null)],
     ];
     for (const [change, wanted, seen] of rows) {
       const { unknown } = healthOf(
@@ -336,11 +336,11 @@ describe("the stop of a member", () => {
   const rows = [
     ["a follower", sound, 2n, true, /^a quorum remains with members 1, 3$/],
     ["the leader", sound, 1n, true, /members 2, 3; it leads/],
-    ["an observer", sight("LFO"), 3n, true, /does not vote/],
-    ["a server that stands alone", sight("S", null), 1n, false, /only server/],
-    ["unknown voters", sight("LFF", null), 2n, false, /voters are unknown/],
-    ["a leader that was not asked", sight("?FFFF"), 2n, false, /leader did not answer/],
-    ["two leaders", sight("LLFO"), 4n, false, /each lead/],
+    ["an observer", view("LFO"), 3n, true, /does not vote/],
+    ["a server that stands alone", view("S", null), 1n, false, /only server/],
+    ["unknown voters", view("LFF", null), 2n, false, /voters are unknown/],
+    ["a leader that was not asked", view("?FFFF"), 2n, false, /leader did not answer/],
+    ["two leaders", view("LLFO"), 4n, false, /each lead/],
     ["a member that is ahead", having({ 2: { isAhead: true } }), 2n, false, /still lacks/],
     [
       "other data on a voter",
@@ -352,7 +352,7 @@ describe("the stop of a member", () => {
     ["its own other data", having({ 3: { fitsLeader: false } }), 3n, false, /different data/],
     [
       "an observer with other data",
-      having({ 4: { fitsLeader: false } }, sight("LFFO")),
+      having({ 4: { fitsLeader: false } }, view("LFFO")),
       4n,
       false,
       /different data/,
@@ -362,7 +362,7 @@ describe("the stop of a member", () => {
     ["its own failed test", having({ 3: FAILED }), 3n, true, /members 1, 2/],
     [
       "a leader whose successor may be unable to lead",
-      having({ 3: tested("flaws", "port-closed") }, sight("LFFFF")),
+      having({ 3: tested("flaws", "port-closed") }, view("LFFFF")),
       1n,
       false,
       /member 3: port-closed/,
@@ -379,7 +379,7 @@ describe("the stop of a member", () => {
   it("depends on the quorum alone if different data is accepted", () => {
     const wrong = { 2: { fitsLeader: false }, 3: { fitsLeader: false } };
     const isSafe = (letters) =>
-      mayStop(having(wrong, sight(letters)), 1n, { acceptsDifferentData: true }).isSafe;
+      mayStop(having(wrong, view(letters)), 1n, { acceptsDifferentData: true }).isSafe;
     assert.deepEqual([isSafe("LFF"), isSafe("LFx")], [true, false]);
   });
 });
@@ -410,7 +410,7 @@ describe("members with different lines", () => {
         2 * some.filter((i) => list[i]).length > list.filter(Boolean).length;
       if (!up.every((i) => keeps(lists[i], up))) continue;
       const rest = up.filter((i) => i !== 1);
-      const { isSafe } = mayStop(listing(sight(letters), lists), 2n);
+      const { isSafe } = mayStop(listing(view(letters), lists), 2n);
       assert.equal(isSafe, rest.every((i) => keeps(lists[i], rest)), `seed ${seed}`);
       answers.add(isSafe);
     }

@@ -68,7 +68,7 @@ describe("the voters that remain", () => {
 });
 
 /** Member 1 leads, and the others follow unless they have a `role`. */
-const sight = (...members) => ({
+const view = (...members) => ({
   members: members.map(({ role, ...more }, i) =>
     seenMember(i + 1, role ?? (i === 0 ? "leader" : "follower"), more)
   ),
@@ -89,7 +89,7 @@ describe("the followers of a leader that stops", () => {
   ];
   for (const [what, followers, ...wanted] of ROWS) {
     it(`with ${what} are ${wanted[0]} for a stop, and ${wanted[1]} for the verdict`, () => {
-      const seen = sight(JAVA, ...followers);
+      const seen = view(JAVA, ...followers);
       const rest = seen.members.slice(1);
       const whys = [true, false].map((isWary) => whyNoSuccession(seen, rest, rest, isWary));
       assert.deepEqual(whys.map((why) => why === null ? "fit" : "unfit"), wanted);
@@ -97,13 +97,13 @@ describe("the followers of a leader that stops", () => {
   }
 
   it("are not fit while the voters are unknown", () => {
-    const { members } = sight(OURS, OURS, OURS);
+    const { members } = view(OURS, OURS, OURS);
     assert.match(whyNoSuccession({ members, rule: null }, members, members, true), /too few/);
   });
 });
 
 it("findings name the gravest flaw first, each once, and none about a member that is down", () => {
-  const seen = sight(
+  const seen = view(
     zkpeer({ flaws: ["certificate-ends 3", "quorum 2", "election 4"] }),
     zkpeer({ flaws: ["certificate-ends 3", "disk-fails"] }),
     { outside: [flaw("port-closed")] },
@@ -142,7 +142,7 @@ describe("the verdict says what was not checked", () => {
   for (const [what, members, parts] of ROWS) {
     it(`for ${what}`, () => {
       const text = parts.length === 0 ? "" : `; not checked: ${parts.join("; ")}`;
-      assert.equal(notChecked(sight(...members)), text);
+      assert.equal(notChecked(view(...members)), text);
     });
   }
 });

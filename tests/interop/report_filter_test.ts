@@ -32,7 +32,7 @@ const messagesOf = async (...args) =>
 const linesOf = (messages) =>
   messages.map(({ time, name }) => `${time.slice(11, 26)} ${name.split(" ")[0]}`).sort();
 
-/** Scrolls through the diagram, which has elements only for the rows in sight. */
+/** Scrolls through the diagram, which has elements only for the visible rows. */
 const inEachRow = (expression) =>
   `{
     const [box, found] = [document.querySelector("#scroll"), {}];

@@ -1676,7 +1676,7 @@ export const GUARD_MUTANTS = rows<string>(
   [
     "--may-stop says yes while the members have different data",
     "server/admin/health.ts",
-    "acceptsDifferentData ? [] : digests(sight)",
+    "acceptsDifferentData ? [] : digests(view)",
     "[]",
     "admin/health",
   ],
@@ -1739,8 +1739,8 @@ export const GUARD_MUTANTS = rows<string>(
   [
     "half of the listed voters are a quorum",
     "server/admin/health.ts",
-    "some.length > voterCount(sight) / 2",
-    "some.length >= voterCount(sight) / 2",
+    "some.length > voterCount(view) / 2",
+    "some.length >= voterCount(view) / 2",
     "admin/health",
   ],
   [

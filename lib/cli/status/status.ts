@@ -3,7 +3,7 @@
 import process from "node:process";
 import { setTimeout as wait } from "node:timers/promises";
 import { mayStop, type StopAnswer } from "../../server/admin/health.ts";
-import type { Sight } from "../../server/admin/sight.ts";
+import type { EnsembleView } from "../../server/admin/ensemble_view.ts";
 import { type Status, statusOf } from "../../server/admin/status.ts";
 import { skippedChecks, type Unknown } from "../../server/admin/unknowns.ts";
 import type { Sid } from "../../base/ids.ts";
@@ -68,9 +68,9 @@ export const status = command({
       ...(options.watch ? {} : { testsWithin: TESTS_MS, isThorough: sid !== null }),
     });
     if (options.watch) return await watch(monitor, options.every, options.json, io);
-    const sight = await monitor.look();
-    const found = statusOf(sight, Date.now());
-    const answer = sid === null ? undefined : stopAnswer(sight, sid, {
+    const view = await monitor.look();
+    const found = statusOf(view, Date.now());
+    const answer = sid === null ? undefined : stopAnswer(view, sid, {
       acceptsDifferentData: options["accept-different-data"],
       acceptsUnchecked: options["accept-unchecked"],
     });
@@ -93,26 +93,26 @@ const linesOf = (found: Status, io: CliIo): string[] =>
   statusLines(found, widthFor(io), coloursFor(io, "stdout"));
 
 function stopAnswer(
-  sight: Sight,
+  view: EnsembleView,
   sid: Sid,
   accepted: { readonly acceptsDifferentData: boolean; readonly acceptsUnchecked: boolean },
 ): Answer {
   const sids = new Set([
-    ...sight.members.flatMap(({ sid }) => sid ?? []),
-    ...sight.rule?.voters ?? [],
+    ...view.members.flatMap(({ sid }) => sid ?? []),
+    ...view.rule?.voters ?? [],
   ]);
-  if (sight.rule !== null && !sids.has(sid)) {
+  if (view.rule !== null && !sids.has(sid)) {
     throw new Refusal(`there is no member ${sid}; the members are ${[...sids].join(", ")}`);
   }
-  const answer = { ...mayStop(sight, sid, accepted), unchecked: [] };
+  const answer = { ...mayStop(view, sid, accepted), unchecked: [] };
   if (answer.isSafe) {
-    const unchecked = accepted.acceptsUnchecked ? [] : [...skippedChecks(sight, sid, accepted)];
+    const unchecked = accepted.acceptsUnchecked ? [] : [...skippedChecks(view, sid, accepted)];
     if (unchecked.length === 0) return answer;
     const checks = unchecked.map(({ what, advice }) => `${what} could not be checked: ${advice}`);
     const reason = `${checks.join("; ")}; to stop it all the same, add --accept-unchecked`;
     return { isSafe: false, reason, unchecked };
   }
-  if (!mayStop(sight, sid, { acceptsDifferentData: true }).isSafe) return answer;
+  if (!mayStop(view, sid, { acceptsDifferentData: true }).isSafe) return answer;
   const wayOut = "to stop it all the same, add --accept-different-data";
   return { ...answer, reason: `${answer.reason}; ${wayOut}` };
 }

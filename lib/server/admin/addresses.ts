@@ -6,14 +6,14 @@ import type { Sid } from "../../base/ids.ts";
 import type { Note } from "./losses.ts";
 import { isBetween } from "./outlook.ts";
 import {
+  type EnsembleView,
   type Line,
   nameOf,
   namesOf,
   type SeenFlaw,
   type SeenMember,
-  type Sight,
   withRole,
-} from "./sight.ts";
+} from "./ensemble_view.ts";
 
 export interface Difference {
   readonly member: SeenMember;
@@ -68,7 +68,7 @@ const fits = (own: Line, other: Line): boolean =>
     )
   );
 
-export const failedDifferences = ({ members }: Sight): Difference[] =>
+export const failedDifferences = ({ members }: EnsembleView): Difference[] =>
   differencesIn(members).filter(({ flaws }) => flaws.length > 0);
 
 /** A holder that does not test its links is taken to fail where another test has failed. */
@@ -78,17 +78,20 @@ export const hindersWithout = (sid: Sid, { member, holders, flaws }: Difference)
     own !== sid && (outlook?.flaws.some((flaw) => flaws.includes(flaw)) ?? true)
   );
 
-/** The sight as it would be if the tests of these addresses had passed. */
-export function withoutFlawsOf(differences: readonly Difference[], sight: Sight): Sight {
+/** The view as it would be if the tests of these addresses had passed. */
+export function withoutFlawsOf(
+  differences: readonly Difference[],
+  view: EnsembleView,
+): EnsembleView {
   const isKept = (flaw: SeenFlaw): boolean =>
     !differences.some(({ flaws, doubts }) => flaws.includes(flaw) || doubts.includes(flaw));
-  const members = sight.members.map(({ outlook, outside, ...member }) => ({
+  const members = view.members.map(({ outlook, outside, ...member }) => ({
     ...member,
     outside: outside.filter(isKept),
     outlook: outlook &&
       { ...outlook, flaws: outlook.flaws.filter(isKept), doubts: outlook.doubts.filter(isKept) },
   }));
-  return { ...sight, members };
+  return { ...view, members };
 }
 
 export function differenceText({ member, own, other, holders, flaws }: Difference): string {
@@ -102,7 +105,7 @@ export const moveAdvice = ({ member, holders }: Difference): string =>
   "one at a time, the leader last";
 
 /** The differences that no member tests by itself. */
-export const untestedDifferences = ({ members }: Sight): Note[] =>
+export const untestedDifferences = ({ members }: EnsembleView): Note[] =>
   differencesIn(members)
     .filter(({ flaws, holders }) => flaws.length === 0 && holders.every((one) => !one.outlook))
     .map((one) => ({ what: differenceText(one), advice: moveAdvice(one) }));

@@ -3,11 +3,17 @@
 
 import { maxOf, type Zxid } from "../../base/ids.ts";
 import { gaugeOf } from "./facts.ts";
-import { active, leaderOf, type SeenMember, type ServingMember, type Sight } from "./sight.ts";
+import {
+  active,
+  type EnsembleView,
+  leaderOf,
+  type SeenMember,
+  type ServingMember,
+} from "./ensemble_view.ts";
 
 /** Those that are outvoted, or that differ from the leader. Empty if no data is known to differ. */
-export function differingMembers(sight: Sight): SeenMember[] {
-  const all = active(sight.members);
+export function differingMembers(view: EnsembleView): SeenMember[] {
+  const all = active(view.members);
   const leader = leaderOf(all);
   const votesOn = (member: SeenMember): boolean[] =>
     all.flatMap((other) => haveSameData(member, other, leader) ?? []);

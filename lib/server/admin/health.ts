@@ -18,6 +18,7 @@ import { flawFindings, notChecked, whyNoSuccession } from "./next_election.ts";
 import { type FlawCode, isGrave } from "./outlook.ts";
 import {
   active,
+  type EnsembleView,
   LAG_MS,
   lagOf,
   leaderOf,
@@ -27,10 +28,9 @@ import {
   type Rule,
   type SeenMember,
   sidsOf,
-  type Sight,
   SLOW_FLUSH_MS,
   withRole,
-} from "./sight.ts";
+} from "./ensemble_view.ts";
 import { adviceFor, isShutOut, isSilent, type Silence, TOO_SLOW } from "./silence.ts";
 import { type Unknown, unknowns } from "./unknowns.ts";
 import { wrongIds } from "./wrong_ids.ts";
@@ -105,14 +105,14 @@ const CHECKS = [
   unasked,
 ];
 
-export function healthOf(sight: Sight): Health {
-  const findings = CHECKS.flatMap((check) => [...check(sight)]);
+export function healthOf(view: EnsembleView): Health {
+  const findings = CHECKS.flatMap((check) => [...check(view)]);
   const isDown = findings.some(({ code }) => code === "no-quorum" || code === "two-leaders");
   return {
     verdict: isDown ? "down" : findings.length > 0 ? "degraded" : "healthy",
-    reason: (findings[0]?.reason ?? allWell(sight)) + (isDown ? "" : notChecked(sight)),
+    reason: (findings[0]?.reason ?? allWell(view)) + (isDown ? "" : notChecked(view)),
     findings,
-    unknown: [...unknowns(sight)],
+    unknown: [...unknowns(view)],
   };
 }
 
@@ -126,34 +126,34 @@ export interface StopAnswer {
  * Each of them counts by its own list of voters. In doubt, the answer is no.
  */
 export function mayStop(
-  sight: Sight,
+  view: EnsembleView,
   sid: Sid,
   { acceptsDifferentData = false }: { readonly acceptsDifferentData?: boolean } = {},
 ): StopAnswer {
   const no = (reason: string) => ({ isSafe: false, reason });
-  const { members, rule } = sight;
+  const { members, rule } = view;
   const [grave] = [leaders, quorum, outdated, dropped, ahead]
-    .flatMap((check) => [...check(sight)]);
+    .flatMap((check) => [...check(view)]);
   if (grave !== undefined) return no(grave.reason);
   const leader = leaderOf(members);
   if (leader?.facts.role === "standalone") return no("it is the only server");
   if (leader === null && members.some(({ facts }) => isShutOut(facts))) {
-    return no([...unasked(sight)][0].reason);
+    return no([...unasked(view)][0].reason);
   }
   if (rule === null) return no("the voters are unknown; give the zoo.cfg");
   if (leader === null) return no(`the leader did not answer; ${NAME_ALL}`);
   // An election, too, makes each zkpeer with other data copy the tree of the new leader.
-  const [different] = acceptsDifferentData ? [] : digests(sight);
+  const [different] = acceptsDifferentData ? [] : digests(view);
   if (different !== undefined) {
     return no(`${different.reason}, and a restart or an election may replace it; ${COMPARE}`);
   }
   // It would come back with an older tree than it has acknowledged, and vote with that.
-  const unsaved = flawFindings(sight).find(({ code, members }) =>
+  const unsaved = flawFindings(view).find(({ code, members }) =>
     code === "files-missing" && sidsOf(members).has(sid)
   );
   if (unsaved !== undefined) return no(unsaved.reason);
   const others = withRole(members, "leader", "follower").filter((one) => one.sid !== sid);
-  const differences = failedDifferences(sight);
+  const differences = failedDifferences(view);
   // A member ignores votes for one that its lines lack, and cannot follow one at a wrong address.
   if (leader.sid === sid) {
     const [discord] = [
@@ -166,56 +166,56 @@ export function mayStop(
   const cured = differences.filter(({ holders }) => sidsOf(holders).has(sid));
   const rules = new Map(others.map((one) => [one.membership, one.rule]));
   const answers = [...rules.size > 0 ? rules.values() : [rule]].map((own) =>
-    remainsQuorum({ ...withoutFlawsOf(cured, sight), rule: own ?? rule }, sid)
+    remainsQuorum({ ...withoutFlawsOf(cured, view), rule: own ?? rule }, sid)
   );
   const refusal = answers.find((answer) => answer?.isSafe === false);
   if (refusal) return refusal;
   const yes = answers.find((answer) => answer !== null);
   if (!yes) return { isSafe: true, reason: "it does not vote" };
   const election = leader.sid === sid ? "; it leads, so clients will wait for an election" : "";
-  return { isSafe: true, reason: `${yes.reason}${election}${notChecked(sight)}` };
+  return { isSafe: true, reason: `${yes.reason}${election}${notChecked(view)}` };
 }
 
 /** The answer by one list of voters. Null if the stop changes nothing for that list. */
-function remainsQuorum(sight: Sight & { rule: Rule }, sid: Sid): StopAnswer | null {
+function remainsQuorum(view: EnsembleView & { rule: Rule }, sid: Sid): StopAnswer | null {
   const no = (reason: string): StopAnswer => ({ isSafe: false, reason });
-  const { rule } = sight;
-  if (!rule.voters.has(sid) && leaderOf(sight.members)?.sid !== sid) return null;
-  const voters = servingVoters(sight).filter((voter) => voter.sid !== sid);
+  const { rule } = view;
+  if (!rule.voters.has(sid) && leaderOf(view.members)?.sid !== sid) return null;
+  const voters = servingVoters(view).filter((voter) => voter.sid !== sid);
   const rest = voters.filter((voter) => !voter.isLagging && !voter.facts.isDiskFull);
   if (!rule.holds(sidsOf(rest))) {
     return no(
       `${rest.length} of ${rule.voters.size} voters would remain in good order, which is not a quorum`,
     );
   }
-  const obstacle = whyNoSuccession(sight, voters, rest, true);
+  const obstacle = whyNoSuccession(view, voters, rest, true);
   if (obstacle !== null) return no(`the others may be unable to elect and commit: ${obstacle}`);
   return { isSafe: true, reason: `a quorum remains with ${namesOf(rest)}` };
 }
 
-const servingVoters = ({ members, rule }: Sight) =>
+const servingVoters = ({ members, rule }: EnsembleView) =>
   withRole(members, "leader", "follower")
     .filter(({ sid }) => rule === null || sid === null || rule.voters.has(sid));
 
 const isUnasked = ({ address, facts }: SeenMember): boolean => address === null || isShutOut(facts);
 
 /** Without a membership, every listed member that is not an observer counts as a voter. */
-const voterCount = ({ members, rule }: Sight): number =>
+const voterCount = ({ members, rule }: EnsembleView): number =>
   rule?.voters.size ?? members.length - withRole(members, "observer").length;
 
-const isQuorum = (sight: Sight, some: readonly SeenMember[]): boolean =>
-  sight.rule?.holds(sidsOf(some)) ?? some.length > voterCount(sight) / 2;
+const isQuorum = (view: EnsembleView, some: readonly SeenMember[]): boolean =>
+  view.rule?.holds(sidsOf(some)) ?? some.length > voterCount(view) / 2;
 
 /** The serving voters without which there is no quorum. */
-function indispensable(sight: Sight): SeenMember[] {
-  const voters = servingVoters(sight);
-  return voters.filter((one) => !isQuorum(sight, voters.filter((other) => other !== one)));
+function indispensable(view: EnsembleView): SeenMember[] {
+  const voters = servingVoters(view);
+  return voters.filter((one) => !isQuorum(view, voters.filter((other) => other !== one)));
 }
 
-function allWell(sight: Sight): string {
-  const { members, rule } = sight;
+function allWell(view: EnsembleView): string {
+  const { members, rule } = view;
   if (members.length === 1) return "the only server serves clients";
-  const needed = indispensable(sight);
+  const needed = indispensable(view);
   const margin = needed.length === 0 ? "any one may fail" : `the quorum needs ${namesOf(needed)}`;
   return rule === null
     ? `all ${members.length} listed members serve`
@@ -224,8 +224,8 @@ function allWell(sight: Sight): string {
 
 // ---- the checks -----------------------------------------------------------------------------------
 
-function* leaders(sight: Sight): Iterable<Finding> {
-  const members = withRole(sight.members, "leader", "standalone");
+function* leaders(view: EnsembleView): Iterable<Finding> {
+  const members = withRole(view.members, "leader", "standalone");
   if (members.length < 2) return;
   yield {
     code: "two-leaders",
@@ -237,26 +237,26 @@ function* leaders(sight: Sight): Iterable<Finding> {
   };
 }
 
-function ids(sight: Sight): Finding[] {
+function ids(view: EnsembleView): Finding[] {
   const advice = "write the N of each server's own server.N line into the file myid in its " +
     "dataDir, and restart the changed ones; if the ids are right, check the addresses";
-  return wrongIds(sight).map((found) => ({ code: "wrong-id", ...found, advice }));
+  return wrongIds(view).map((found) => ({ code: "wrong-id", ...found, advice }));
 }
 
-function* quorum(sight: Sight): Iterable<Finding> {
-  const { members, rule } = sight;
+function* quorum(view: EnsembleView): Iterable<Finding> {
+  const { members, rule } = view;
   const lost = (reason: string): Finding => ({
     code: "no-quorum",
     members: [],
     reason: `no quorum: ${reason}`,
     advice: `start the voters that are down; if they run, ${
-      ids(sight).length > 0 ? "mend their ids" : "check the quorum and election ports between them"
+      ids(view).length > 0 ? "mend their ids" : "check the quorum and election ports between them"
     }`,
   });
   // Members that are too slow may be frozen, but they may also be the rest of a quorum.
   const slow = members.filter(({ facts }) => facts.state === "slow");
   const unlessSlow = (finding: Finding): Finding =>
-    slow.length === 0 || !isQuorum(sight, [...slow, ...servingVoters(sight)]) ? finding : {
+    slow.length === 0 || !isQuorum(view, [...slow, ...servingVoters(view)]) ? finding : {
       ...finding,
       reason: `no quorum can be seen: ${namesOf(slow)} did not answer in time`,
       advice: adviceFor(TOO_SLOW, "srvr"),
@@ -270,22 +270,22 @@ function* quorum(sight: Sight): Iterable<Finding> {
         : lost("no member that was asked has a leader"),
     );
   }
-  if (rule === null || [...leaders(sight)].length > 0) return;
+  if (rule === null || [...leaders(view)].length > 0) return;
   const possibleVoters = members.filter(({ sid }) => sid === null || rule.voters.has(sid));
   if (possibleVoters.some(isUnasked)) return;
-  const voters = servingVoters(sight);
+  const voters = servingVoters(view);
   if (withRole(members, "leader", "standalone").length === 0) {
     // With leaderServes=no, the leader answers as if it were looking.
     const isHidden = voters.length === rule.voters.size - 1 &&
       possibleVoters.some(({ facts }) => facts.state === "looking");
     if (!isHidden) yield unlessSlow(lost("no leader answers"));
-  } else if (!isQuorum(sight, voters) && rule.voters.size > 2) { // one of two may have an oracle
+  } else if (!isQuorum(view, voters) && rule.voters.size > 2) { // one of two may have an oracle
     yield unlessSlow(lost(`${voters.length} of ${rule.voters.size} voters can be seen serving`));
   }
 }
 
-function* digests(sight: Sight): Iterable<Finding> {
-  const members = differingMembers(sight);
+function* digests(view: EnsembleView): Iterable<Finding> {
+  const members = differingMembers(view);
   if (members.length === 0) return;
   yield {
     code: "digests-differ",
@@ -295,7 +295,7 @@ function* digests(sight: Sight): Iterable<Finding> {
   };
 }
 
-function* memberships({ members }: Sight): Iterable<Finding> {
+function* memberships({ members }: EnsembleView): Iterable<Finding> {
   const ideas = [...new Set(members.flatMap(({ membership }) => membership ?? []))];
   if (ideas.length < 2) return;
   const sides = ideas.map((idea) =>
@@ -311,7 +311,7 @@ function* memberships({ members }: Sight): Iterable<Finding> {
 }
 
 /** If no member tells its membership, the voters come from a zoo.cfg, which may be old. */
-function* outdated({ members, rule }: Sight): Iterable<Finding> {
+function* outdated({ members, rule }: EnsembleView): Iterable<Finding> {
   const leader = leaderOf(members);
   if (leader === null || rule === null) return;
   if (members.some(({ membership }) => membership !== null)) return;
@@ -327,8 +327,8 @@ function* outdated({ members, rule }: Sight): Iterable<Finding> {
   };
 }
 
-function addresses(sight: Sight): Finding[] {
-  return failedDifferences(sight).map((one) => ({
+function addresses(view: EnsembleView): Finding[] {
+  return failedDifferences(view).map((one) => ({
     code: "addresses-differ",
     members: one.holders,
     reason: differenceText(one),
@@ -336,9 +336,9 @@ function addresses(sight: Sight): Finding[] {
   }));
 }
 
-function* absent(sight: Sight): Iterable<Finding> {
-  const { members } = sight;
-  const misnamed = ids(sight).flatMap((finding) => finding.members);
+function* absent(view: EnsembleView): Iterable<Finding> {
+  const { members } = view;
+  const misnamed = ids(view).flatMap((finding) => finding.members);
   const outside = members.filter(({ facts }) =>
     facts.state === "serving" ? facts.role === "read-only" : facts.state === "looking"
   );
@@ -389,10 +389,10 @@ function silenceText(member: SeenMember, silence: Silence): Pick<Finding, "reaso
 }
 
 /** A follower may notice only after syncLimit that the leader has dropped it. */
-function* dropped(sight: Sight): Iterable<Finding> {
-  const leader = leaderOf(sight.members);
+function* dropped(view: EnsembleView): Iterable<Finding> {
+  const leader = leaderOf(view.members);
   const counted = leader && gaugeOf(leader.facts, "synced_followers");
-  const claimed = servingVoters(sight).length - 1;
+  const claimed = servingVoters(view).length - 1;
   if (counted === null || counted >= claimed) return;
   yield {
     code: "member-outside",
@@ -403,22 +403,22 @@ function* dropped(sight: Sight): Iterable<Finding> {
 }
 
 /** These may be why a member does not serve, so they come before that. */
-function graveFlaws(sight: Sight): Finding[] {
-  return flawFindings(sight).filter(({ code }) => isGrave(code));
+function graveFlaws(view: EnsembleView): Finding[] {
+  return flawFindings(view).filter(({ code }) => isGrave(code));
 }
 
-function otherFlaws(sight: Sight): Finding[] {
-  return flawFindings(sight).filter(({ code }) => !isGrave(code));
+function otherFlaws(view: EnsembleView): Finding[] {
+  return flawFindings(view).filter(({ code }) => !isGrave(code));
 }
 
-function* late(sight: Sight): Iterable<Finding> {
-  for (const { member, why, advice } of lateMembers(sight, true)) {
+function* late(view: EnsembleView): Iterable<Finding> {
+  for (const { member, why, advice } of lateMembers(view, true)) {
     const reason = `${nameOf(member)} runs late: ${why}`;
     yield { code: "member-late", members: [member], reason, advice };
   }
 }
 
-function* memories({ members }: Sight): Iterable<Finding> {
+function* memories({ members }: EnsembleView): Iterable<Finding> {
   for (const member of active(members)) {
     if (member.facts.gauges.get("memory_low") !== "1") continue;
     yield {
@@ -430,7 +430,7 @@ function* memories({ members }: Sight): Iterable<Finding> {
   }
 }
 
-function* disks({ members }: Sight): Iterable<Finding> {
+function* disks({ members }: EnsembleView): Iterable<Finding> {
   for (const member of active(members)) {
     if (member.facts.isDiskFull) {
       yield {
@@ -456,7 +456,7 @@ function* disks({ members }: Sight): Iterable<Finding> {
   }
 }
 
-function* lags({ members }: Sight): Iterable<Finding> {
+function* lags({ members }: EnsembleView): Iterable<Finding> {
   const leader = leaderOf(members);
   if (leader === null) return;
   for (const member of active(members).filter(({ isLagging }) => isLagging)) {
@@ -471,7 +471,7 @@ function* lags({ members }: Sight): Iterable<Finding> {
 }
 
 /** Another ensemble often has the same ids, so only its zxids give its members away. */
-function* ahead({ members }: Sight): Iterable<Finding> {
+function* ahead({ members }: EnsembleView): Iterable<Finding> {
   for (const member of members.filter(({ isAhead }) => isAhead)) {
     yield {
       code: "member-ahead",
@@ -484,10 +484,10 @@ function* ahead({ members }: Sight): Iterable<Finding> {
   }
 }
 
-function* spare(sight: Sight): Iterable<Finding> {
-  const [serving, all] = [servingVoters(sight).length, voterCount(sight)];
-  if (serving >= all || sight.members.some(isUnasked) || [...quorum(sight)].length > 0) return;
-  const needed = indispensable(sight);
+function* spare(view: EnsembleView): Iterable<Finding> {
+  const [serving, all] = [servingVoters(view).length, voterCount(view)];
+  if (serving >= all || view.members.some(isUnasked) || [...quorum(view)].length > 0) return;
+  const needed = indispensable(view);
   if (needed.length === 0) return;
   yield {
     code: "no-spare-voter",
@@ -499,13 +499,13 @@ function* spare(sight: Sight): Iterable<Finding> {
 }
 
 /** Voters that are needed only because of what the tests have found. */
-function* succession(sight: Sight): Iterable<Finding> {
-  if (sight.rule === null || flawFindings(sight).length === 0) return;
-  const mended = withoutFlawsOf(failedDifferences(sight), sight);
+function* succession(view: EnsembleView): Iterable<Finding> {
+  if (view.rule === null || flawFindings(view).length === 0) return;
+  const mended = withoutFlawsOf(failedDifferences(view), view);
   const voters = servingVoters(mended);
   const needed = voters.filter((one) => {
     const rest = voters.filter((other) => other !== one);
-    return isQuorum(sight, rest) && whyNoSuccession(mended, rest, rest, false) !== null;
+    return isQuorum(view, rest) && whyNoSuccession(mended, rest, rest, false) !== null;
   });
   if (needed.length === 0) return;
   yield {
@@ -518,7 +518,7 @@ function* succession(sight: Sight): Iterable<Finding> {
   };
 }
 
-function* counter({ members }: Sight): Iterable<Finding> {
+function* counter({ members }: EnsembleView): Iterable<Finding> {
   // A server that stands alone just counts on.
   for (const leader of withRole(members, "leader")) {
     if (counterOf(leader.facts.zxid) < COUNTER_HIGH) continue;
@@ -533,8 +533,8 @@ function* counter({ members }: Sight): Iterable<Finding> {
   }
 }
 
-function* unasked(sight: Sight): Iterable<Finding> {
-  for (const member of sight.members.filter(isUnasked)) {
+function* unasked(view: EnsembleView): Iterable<Finding> {
+  for (const member of view.members.filter(isUnasked)) {
     if (member.facts.state === "serving") continue;
     yield {
       code: "not-asked",
@@ -549,12 +549,12 @@ function* unasked(sight: Sight): Iterable<Finding> {
     };
   }
   if (
-    sight.rule !== null || withRole(sight.members, "leader", "follower", "observer").length === 0
+    view.rule !== null || withRole(view.members, "leader", "follower", "observer").length === 0
   ) return;
-  const [leader] = withRole(sight.members, "leader");
+  const [leader] = withRole(view.members, "leader");
   const least = leader === undefined ? Infinity : gaugeOf(leader.facts, "quorum_size") ??
     Math.max(3, 1 + (gaugeOf(leader.facts, "synced_followers") ?? 0));
-  if (voterCount(sight) >= least) return;
+  if (voterCount(view) >= least) return;
   const reason = `the state of ${
     leader === undefined ? "the leader" : "the other voters"
   } is unknown`;

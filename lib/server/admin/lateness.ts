@@ -3,7 +3,7 @@
 
 import type { Note } from "./losses.ts";
 import { LATENESS_ADVICE } from "./outlook.ts";
-import { nameOf, type SeenMember, type Sight } from "./sight.ts";
+import { type EnsembleView, nameOf, type SeenMember } from "./ensemble_view.ts";
 
 interface Late {
   readonly member: SeenMember;
@@ -11,7 +11,7 @@ interface Late {
   readonly advice: string;
 }
 
-export function* lateMembers({ members }: Sight, isLasting: boolean): Iterable<Late> {
+export function* lateMembers({ members }: EnsembleView, isLasting: boolean): Iterable<Late> {
   for (const member of members) {
     const lateness = member.outlook?.lateness;
     if (lateness?.isLasting !== isLasting) continue;
@@ -20,7 +20,7 @@ export function* lateMembers({ members }: Sight, isLasting: boolean): Iterable<L
 }
 
 /** A pause that is over changes no verdict. */
-export const recentPauses = (sight: Sight): Note[] =>
-  Array.from(lateMembers(sight, false), ({ member, why, advice }) => (
+export const recentPauses = (view: EnsembleView): Note[] =>
+  Array.from(lateMembers(view, false), ({ member, why, advice }) => (
     { what: `${nameOf(member)} ran late within the last minute: ${why}`, advice }
   ));

@@ -3,7 +3,7 @@
 
 import { emptyStartText } from "./empty_member.ts";
 import { foldersOf, type LostHistoryReport, restoreCommand } from "./lost_history.ts";
-import { active, nameOf, type SeenMember, type Sight } from "./sight.ts";
+import { active, type EnsembleView, nameOf, type SeenMember } from "./ensemble_view.ts";
 
 /** Something to know that is no fault. */
 export interface Note {
@@ -21,8 +21,8 @@ interface LossFinding {
   readonly command: string;
 }
 
-export function provenLosses(sight: Sight): LossFinding[] {
-  return lostIn(sight).filter(({ report }) => report.isProven).map((
+export function provenLosses(view: EnsembleView): LossFinding[] {
+  return lostIn(view).filter(({ report }) => report.isProven).map((
     { member, report, command },
   ) => ({
     code: "data-lost",
@@ -35,8 +35,8 @@ export function provenLosses(sight: Sight): LossFinding[] {
   }));
 }
 
-export function doubtedLosses(sight: Sight): Note[] {
-  return lostIn(sight).filter(({ report }) => !report.isProven).map((
+export function doubtedLosses(view: EnsembleView): Note[] {
+  return lostIn(view).filter(({ report }) => !report.isProven).map((
     { member, report, command },
   ) => ({
     what: `${nameOf(member)} keeps a replaced history in ${foldersOf(report)}, and ${
@@ -51,7 +51,7 @@ export function doubtedLosses(sight: Sight): Note[] {
 }
 
 /** No file proves such a loss, so it is a note. */
-export function possibleLosses({ members }: Sight): Note[] {
+export function possibleLosses({ members }: EnsembleView): Note[] {
   return members.flatMap((member) => {
     const start = member.processReport?.emptyStart;
     if (start?.state !== "voted") return [];
@@ -61,7 +61,7 @@ export function possibleLosses({ members }: Sight): Note[] {
 }
 
 function lostIn(
-  { members }: Sight,
+  { members }: EnsembleView,
 ): { member: SeenMember; report: LostHistoryReport; command: string }[] {
   return members.flatMap((member) => {
     const servers = active([member, ...members]).at(0)?.address ?? member.address;

@@ -8,16 +8,16 @@ import { obstacleOf } from "./prospects.ts";
 import {
   active,
   doubtsOf,
+  type EnsembleView,
   isCurrent,
   leaderOf,
   nameOf,
   namesOf,
   type SeenMember,
   sidsOf,
-  type Sight,
   testersOf,
   withRole,
-} from "./sight.ts";
+} from "./ensemble_view.ts";
 
 const ADVICE: Readonly<Record<FlawCode, string>> = {
   "disk-hangs": "check its disk and the log of its system",
@@ -45,9 +45,9 @@ interface FlawFinding {
 }
 
 /** The gravest come first. Those at an address that differs are left to addresses.ts. */
-export function flawFindings(sight: Sight): FlawFinding[] {
-  const { members } = sight;
-  const explained = failedDifferences(sight).flatMap(({ flaws }) => flaws);
+export function flawFindings(view: EnsembleView): FlawFinding[] {
+  const { members } = view;
+  const explained = failedDifferences(view).flatMap(({ flaws }) => flaws);
   const rank = (flaw: Flaw): number => isGrave(flaw.code) ? 0 : isBetween(flaw) ? 1 : 2;
   const areLooking = (member: SeenMember, { other }: Flaw): boolean =>
     [member, members.find(({ sid }) => sid === other)].every((one) =>
@@ -78,7 +78,7 @@ export function flawFindings(sight: Sight): FlawFinding[] {
  * pass the other checks. `isWary`: a test that has not passed counts as failed.
  */
 export function whyNoSuccession(
-  { members, rule }: Sight,
+  { members, rule }: EnsembleView,
   voters: readonly SeenMember[],
   fit: readonly SeenMember[],
   isWary: boolean,
@@ -115,7 +115,7 @@ const refusals = ({ outlook }: SeenMember, members: readonly SeenMember[]): Flaw
     }));
 
 /** For the end of the line with the verdict. Empty if all was checked. */
-export function notChecked({ members }: Sight): string {
+export function notChecked({ members }: EnsembleView): string {
   const all = active(members);
   const voters = withRole(members, "leader", "follower");
   const untesting = all.filter(({ outlook }) => outlook === null);

@@ -6,7 +6,7 @@ import { untestedDifferences } from "./addresses.ts";
 import { type Finding, healthOf, type Verdict } from "./health.ts";
 import { recentPauses } from "./lateness.ts";
 import { doubtedLosses, type Note, possibleLosses } from "./losses.ts";
-import { lagOf, leaderOf, type Sight } from "./sight.ts";
+import { type EnsembleView, lagOf, leaderOf } from "./ensemble_view.ts";
 import { isShutOut, isSilent, type Silence } from "./silence.ts";
 import type { Unknown } from "./unknowns.ts";
 
@@ -53,10 +53,10 @@ export interface MemberStatus {
 const roleOf = (silence: Silence): string =>
   isSilent(silence) ? "down" : isShutOut(silence) ? "unknown" : "looking";
 
-export function statusOf(sight: Sight, wallMs: number): Status {
-  const { verdict, reason, findings, unknown } = healthOf(sight);
-  const leader = leaderOf(sight.members);
-  const members = sight.members.map((member): MemberStatus => {
+export function statusOf(view: EnsembleView, wallMs: number): Status {
+  const { verdict, reason, findings, unknown } = healthOf(view);
+  const leader = leaderOf(view.members);
+  const members = view.members.map((member): MemberStatus => {
     const { sid, address, facts } = member;
     const codes = findings.filter(({ members }) => members.includes(member)).map(({ code }) =>
       code
@@ -96,7 +96,7 @@ export function statusOf(sight: Sight, wallMs: number): Status {
     findings: findings.map(({ members: _, ...finding }) => finding),
     unknown,
     notes: [possibleLosses, doubtedLosses, untestedDifferences, recentPauses]
-      .flatMap((notesOf) => [...notesOf(sight)]),
+      .flatMap((notesOf) => [...notesOf(view)]),
     members,
   };
 }

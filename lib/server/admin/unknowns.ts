@@ -6,15 +6,15 @@ import { gaugeOf } from "./facts.ts";
 import {
   active,
   doubtsOf,
+  type EnsembleView,
   lacksDigests,
   leaderOf,
   namesOf,
   type SeenMember,
   type ServingMember,
-  type Sight,
   testersOf,
   withRole,
-} from "./sight.ts";
+} from "./ensemble_view.ts";
 import { adviceFor } from "./silence.ts";
 
 export interface Unknown {
@@ -22,8 +22,8 @@ export interface Unknown {
   readonly advice: string;
 }
 
-export function* unknowns(sight: Sight): Iterable<Unknown> {
-  const all = active(sight.members);
+export function* unknowns(view: EnsembleView): Iterable<Unknown> {
+  const all = active(view.members);
   const terse = all.filter(({ facts }) => facts.gauges.size === 0);
   const untimed = all.filter((member) => member.flushes === null && !terse.includes(member));
   const java = all.filter(({ facts }) => !facts.isZkpeer);
@@ -31,7 +31,7 @@ export function* unknowns(sight: Sight): Iterable<Unknown> {
   yield* about("disk speed", untimed, "it needs release 3.4.13 or later");
   yield* about("free disk space", java, "Java does not report it, so watch it on the host");
   if (all.length === 1 && all[0].facts.role === "standalone") return;
-  if (sight.rule === null) {
+  if (view.rule === null) {
     yield { what: "whether there are more members", advice: "give the zoo.cfg" };
   }
   const old = all.filter(({ facts }) => lacksDigests(facts));
@@ -55,7 +55,7 @@ export function* unknowns(sight: Sight): Iterable<Unknown> {
  * release lacks is left out, as nobody could change that: next_election.ts only names it.
  */
 export function* skippedChecks(
-  { members, rule }: Sight,
+  { members, rule }: EnsembleView,
   sid: Sid,
   { acceptsDifferentData = false }: { readonly acceptsDifferentData?: boolean } = {},
 ): Iterable<Unknown> {

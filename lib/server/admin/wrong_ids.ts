@@ -1,14 +1,14 @@
 // Finds servers whose id is that of another member. Their other findings only follow from that.
 
 import type { Sid } from "../../base/ids.ts";
-import { type SeenMember, type Sight, withRole } from "./sight.ts";
+import { type EnsembleView, type SeenMember, withRole } from "./ensemble_view.ts";
 
 export interface WrongId {
   readonly members: readonly SeenMember[];
   readonly reason: string;
 }
 
-export function wrongIds({ members }: Sight): WrongId[] {
+export function wrongIds({ members }: EnsembleView): WrongId[] {
   // Two ensembles rightly have the same ids.
   if (withRole(members, "leader", "standalone").length > 1) return [];
   const ids = new Set(members.flatMap((member) => ownIdOf(member) ?? []));

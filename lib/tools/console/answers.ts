@@ -2,7 +2,7 @@
 // share the answers about members, so more of them do not mean more work for the ensemble.
 
 import type { Millis } from "../../base/time.ts";
-import { nameOf } from "../../server/admin/sight.ts";
+import { nameOf } from "../../server/admin/ensemble_view.ts";
 import { type Status, statusOf } from "../../server/admin/status.ts";
 import { isZkError } from "../../client/errors.ts";
 import type { UsageRefusal } from "../../server/peer/operators/admin.ts";

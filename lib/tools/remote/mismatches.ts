@@ -11,7 +11,7 @@ import {
   type SeenMember,
   type ServingMember,
   withRole,
-} from "../../server/admin/sight.ts";
+} from "../../server/admin/ensemble_view.ts";
 import { epochOf, type Zxid } from "../../base/ids.ts";
 import { outlookOf } from "./outlooks.ts";
 import type { Probe } from "./probe.ts";

@@ -3,13 +3,13 @@
 
 import {
   active,
+  type EnsembleView,
   LAG_MS,
   lagOf,
   leaderOf,
   type SeenMember,
-  type Sight,
   withRole,
-} from "../../server/admin/sight.ts";
+} from "../../server/admin/ensemble_view.ts";
 import { isSilent } from "../../server/admin/silence.ts";
 import { addressText, isAnyHost } from "../../base/address.ts";
 import type { Millis } from "../../base/time.ts";
@@ -75,7 +75,7 @@ export class Monitor {
   }
 
   /** Call it again only when it has resolved. */
-  async look(): Promise<Sight> {
+  async look(): Promise<EnsembleView> {
     if (this.#memoryLeft() <= 0) this.#forget();
     const { isThorough } = this.#asking;
     const judged = await this.#mismatches.judge(

@@ -5,7 +5,7 @@ import { lostHistoriesIn } from "../../server/admin/lost_history.ts";
 import { type Outlook, outlookIn } from "../../server/admin/outlook.ts";
 import { outlookRequest } from "../../server/admin/outlook_request.ts";
 import { processReportIn } from "../../server/admin/process_report.ts";
-import { active, doubtsOf, type SeenMember } from "../../server/admin/sight.ts";
+import { active, doubtsOf, type SeenMember } from "../../server/admin/ensemble_view.ts";
 import { treeReportIn } from "../../server/admin/tree_report.ts";
 import type { Probe } from "./probe.ts";
 import { pause, type Remote } from "./remote.ts";

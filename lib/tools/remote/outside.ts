@@ -11,7 +11,7 @@ import {
   type SeenFlaw,
   type SeenMember,
   testersOf,
-} from "../../server/admin/sight.ts";
+} from "../../server/admin/ensemble_view.ts";
 import { type Address, isAnyHost } from "../../base/address.ts";
 import { Fault, plainReason } from "../../base/errors.ts";
 import type { Millis } from "../../base/time.ts";

@@ -3,7 +3,7 @@
 
 import { gaugeOf, type MemberFacts, type Serving } from "../../server/admin/facts.ts";
 import type { Flaw } from "../../server/admin/outlook.ts";
-import { lacksDigests, LAG_MS, lagOf, type SeenMember } from "../../server/admin/sight.ts";
+import { lacksDigests, LAG_MS, lagOf, type SeenMember } from "../../server/admin/ensemble_view.ts";
 import type { Silence } from "../../server/admin/silence.ts";
 import { addressText } from "../../base/address.ts";
 import type { Sid, Zxid } from "../../base/ids.ts";

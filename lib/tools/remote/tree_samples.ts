@@ -11,7 +11,7 @@ import {
   linksOfLeader,
   type SeenMember,
   type ServingMember,
-} from "../../server/admin/sight.ts";
+} from "../../server/admin/ensemble_view.ts";
 import type { TreeReport } from "../../server/admin/tree_report.ts";
 import { counterOf, maxOf } from "../../base/ids.ts";
 import type { Millis } from "../../base/time.ts";

@@ -4,7 +4,7 @@
 import { gaugeOf } from "../../server/admin/facts.ts";
 import { adminPortIn } from "../../server/admin/outlook.ts";
 import { outlookRequest } from "../../server/admin/outlook_request.ts";
-import { linksOfLeader, type SeenMember, withRole } from "../../server/admin/sight.ts";
+import { linksOfLeader, type SeenMember, withRole } from "../../server/admin/ensemble_view.ts";
 import type { Status } from "../../server/admin/status.ts";
 import { readUsagePage } from "../../server/admin/usage_page.ts";
 import { type Address, addressText, parseAddress } from "../../base/address.ts";

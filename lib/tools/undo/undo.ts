@@ -86,15 +86,15 @@ export async function undo(
     let isWriting = false;
     try {
       await logInIf(mayHold);
-      let sight = await look(zk, znodes, options);
-      for (const [saved, isCertain] of goneSince(before, sight.tree, writer.unanswered)) {
+      let liveState = await look(zk, znodes, options);
+      for (const [saved, isCertain] of goneSince(before, liveState.tree, writer.unanswered)) {
         if (!settled.has(saved)) writer.settle(saved);
         if (!isCertain) unanswered.add(saved);
       }
-      [before, writer.unanswered] = [sight.tree, null];
-      const { plan, denial } = await rehearsedPlan(zk, znodes, sight, settled, options);
+      [before, writer.unanswered] = [liveState.tree, null];
+      const { plan, denial } = await rehearsedPlan(zk, znodes, liveState, settled, options);
       await logInIf(plan.holds.length > 0);
-      await options.planned(plan, sight.tree);
+      await options.planned(plan, liveState.tree);
       for (const saved of [...plan.existing.same, ...plan.existing.unfinished]) {
         writer.settle(saved);
       }
@@ -106,8 +106,8 @@ export async function undo(
       if (denial !== null) throw denial;
       const hasWritten = isWriting;
       isWriting = false;
-      if (hasWritten) sight = await look(zk, znodes, options);
-      const { tree, extras } = sight;
+      if (hasWritten) liveState = await look(zk, znodes, options);
+      const { tree, extras } = liveState;
       const lost = {
         orphans: await orphansOf(zk, options.owned ?? []),
         restarted: znodes.filter((saved) => hasRestarted(saved, tree, plan.creates.length > 0)),
@@ -142,12 +142,16 @@ function hasRestarted(saved: Saved, tree: LiveTree, creates: boolean): boolean {
   return saved.version > 0 && (typeof live === "object" ? live.version < saved.version : creates);
 }
 
-interface Sight {
+interface LiveState {
   readonly tree: LiveTree;
   readonly extras: Extras;
 }
 
-async function look(zk: ZkClient, znodes: readonly Saved[], options: ReadOptions): Promise<Sight> {
+async function look(
+  zk: ZkClient,
+  znodes: readonly Saved[],
+  options: ReadOptions,
+): Promise<LiveState> {
   const tree = await readLive(zk, znodes, options);
   return { tree, extras: await extrasOf(zk, znodes, tree) };
 }
@@ -159,7 +163,7 @@ async function look(zk: ZkClient, znodes: readonly Saved[], options: ReadOptions
 async function rehearsedPlan(
   zk: ZkClient,
   znodes: readonly Saved[],
-  { tree, extras }: Sight,
+  { tree, extras }: LiveState,
   settled: Settled,
   { overwrites }: UndoOptions,
 ): Promise<{ readonly plan: Plan; readonly denial: Fault | null }> {

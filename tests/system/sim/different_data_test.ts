@@ -97,10 +97,10 @@ class Swap extends Trial {
       odd.length === 0 ? [] : [["digests-differ", odd]],
       story,
     );
-    const sight = await this.look();
+    const view = await this.look();
     for (const { sid } of this.cluster.nodes) {
-      assert.equal(mayStop(sight, sid).isSafe, odd.length === 0, story);
-      assert.equal(mayStop(sight, sid, { acceptsDifferentData: true }).isSafe, true, story);
+      assert.equal(mayStop(view, sid).isSafe, odd.length === 0, story);
+      assert.equal(mayStop(view, sid, { acceptsDifferentData: true }).isSafe, true, story);
     }
   }
 }

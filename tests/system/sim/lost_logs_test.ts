@@ -12,8 +12,8 @@ const ACCIDENTS = {
 };
 
 async function seen(sim) {
-  const sight = await new Monitor(sim.target, { testsWithin: TESTS_MS }).look();
-  const { verdict, findings, notes } = statusOf(sight, 0);
+  const view = await new Monitor(sim.target, { testsWithin: TESTS_MS }).look();
+  const { verdict, findings, notes } = statusOf(view, 0);
   return { verdict, codes: [...new Set(findings.map(({ code }) => code))], notes, findings };
 }
 

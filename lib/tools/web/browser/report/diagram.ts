@@ -1,4 +1,4 @@
-// Draws the sequence diagram. Only the rows in sight exist as elements. If the window is too narrow
+// Draws the sequence diagram. Only the visible rows exist as elements. If the window is too narrow
 // for all lanes, the clients share one.
 
 import type { Lane, MessageRow } from "../../report_data.ts";

@@ -8,7 +8,7 @@ import type { ProcessReport } from "./process_report.ts";
 import type { Silence } from "./silence.ts";
 import type { TreeReport } from "./tree_report.ts";
 
-export interface Sight {
+export interface EnsembleView {
   readonly members: readonly SeenMember[];
   /** Null if neither a member nor a zoo.cfg names the voters. */
   readonly rule: Rule | null;
