@@ -92,9 +92,11 @@ describe("a probe", () => {
   const ROWS = [
     ["is answered at once after an answered round", "100 beat pong2 130 probe4", [[4, 30]]],
     ["waits for the round that is under way", "100 beat pong2 200 beat probe4", []],
-    ["is answered with that round", "100 beat probe4 probe3 120 pong2", [[4, 20], [3, 20]]],
+    ["is answered with that round", "100 beat probe4 110 probe3 120 pong2", [[4, 0], [3, 10]]],
+    ["is not told its own wait as an age", "100 beat pong2 130 urgent4 900 pong2", [[4, 0]]],
+    ["gets no negative age from a later round", "100 beat probe4 200 beat 220 pong2", [[4, 0]]],
     ["waits for its own round if it is urgent", "100 beat pong2 130 urgent4", []],
-    ["does not wait for a later round", "100 beat probe4 renew 120 pong2 probe3", [[4, 20]]],
+    ["does not wait for a later round", "100 beat probe4 renew 120 pong2 probe3", [[4, 0]]],
     ["is answered at the beat that asks the oracle", "oracle 100 beat probe4 200 beat", [[4, 0]]],
     ["gets the greatest age before any round", "probe4", [[4, Number.MAX_SAFE_INTEGER]]],
   ];

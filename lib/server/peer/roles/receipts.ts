@@ -26,8 +26,8 @@ export class Receipts {
   }
 
   /**
-   * Answers come in the order of the probes. Null: none was open. `ageMs`: how long ago a quorum
-   * has followed the leader. Java does not tell that.
+   * Answers come in the order of the probes. Null: none was open. `ageMs`: how long before the
+   * probe's arrival a quorum has followed the leader. Java does not tell that.
    */
   answered(ageMs: Millis = 0): Probe | null {
     const probe = this.#open.shift();

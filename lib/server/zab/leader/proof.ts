@@ -16,6 +16,13 @@ import type { LeaderState } from "./state.ts";
 /** Most probes that wait for a round. Beyond that the oldest is answered, with its true age. */
 const PROBES_MAX = 10_000;
 
+interface Probe {
+  readonly link: LinkId;
+  readonly arrivedAt: Millis;
+  /** The round that it waits for. */
+  readonly roundAt: Millis;
+}
+
 export interface ProofOwner {
   /** The latest time that is reached by enough of these learners to be a quorum with the leader. */
   quorumTime(learners: [Sid, Millis][]): Millis;
@@ -33,7 +40,7 @@ export class QuorumProof {
   /** When all learners were last sent a PING. */
   #roundAt: Millis = -Infinity;
   #wantsRound = false;
-  readonly #probes = new Deque<{ readonly link: LinkId; readonly roundAt: Millis }>();
+  readonly #probes = new Deque<Probe>();
 
   constructor(state: LeaderState, owner: ProofOwner) {
     this.#state = state;
@@ -60,7 +67,7 @@ export class QuorumProof {
   /** The answer waits until a quorum has answered the latest round, which mostly takes no time. */
   probed(link: LinkId, isUrgent: boolean): void {
     if (isUrgent) this.renew();
-    this.#probes.push({ link, roundAt: this.#roundAt });
+    this.#probes.push({ link, arrivedAt: this.#state.now, roundAt: this.#roundAt });
     this.#answerProbes();
   }
 
@@ -99,7 +106,9 @@ export class QuorumProof {
       if (probe.roundAt > provedAt && this.#probes.size <= PROBES_MAX) return;
       this.#probes.shift();
       assert(provedAt <= now, "no proof lies in the future");
-      const ageMs = Math.min(Math.ceil(now - provedAt), Number.MAX_SAFE_INTEGER);
+      // The learner subtracts the age from when it sent the probe, so the wait here is no part of it.
+      const sinceMs = Math.max(0, probe.arrivedAt - provedAt);
+      const ageMs = Math.min(Math.ceil(sinceMs), Number.MAX_SAFE_INTEGER);
       this.#state.answer(probe.link, revalidatedPacket(PROBE_SESSION, false, ageMs));
     }
   }
