@@ -134,6 +134,7 @@ export class Node {
   /** Why the last process ended by itself; null when it did not. */
   fault: Fault | null = null;
   readonly #cluster: Cluster;
+  readonly #javaSnap: { zxid: Zxid | null } = { zxid: null };
 
   constructor(cluster: Cluster, sid: Sid, isObserver: boolean, kind: Kind) {
     this.#cluster = cluster;
@@ -272,6 +273,7 @@ export class Node {
         release: RELEASE[this.kind],
         ownsFolder: this.lastKind !== "zkpeer",
         isJava: (sid) => this.#cluster.nodes.find((n) => n.sid === sid)?.peer instanceof JavaPeer,
+        javaSnap: this.#javaSnap,
         closed: (path) => this.storage.writeBack(path),
       },
     );

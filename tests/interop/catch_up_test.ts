@@ -7,10 +7,11 @@ import { join } from "node:path";
 import { describe } from "node:test";
 import { setTimeout as wait } from "node:timers/promises";
 import { rows } from "../support/rows.ts";
-import { founded, PASTS, shared } from "../support/safety/pasts.ts";
+import { founded, PASTS, shared, unloggedSnapshot } from "../support/safety/pasts.ts";
 import { Story, tell } from "../support/safety/safety.ts";
 import { javaUnavailable } from "../support/servers/java.ts";
 import { OURS } from "../support/servers/mixed_ensemble.ts";
+import { eventually } from "../support/until.ts";
 
 const each = (...sids) =>
   sids.map((sid) => ({ sid, title: `server ${sid} has all writes and nothing else` }));
@@ -55,6 +56,45 @@ for (const kind of rows(["3.4.14", "3.6.4", "3.9.6", "3.10.0"], ["3.6.4"])) {
         await story.write([1], "/after");
       },
       rows: each(1, 3),
+    });
+  });
+
+  /** Server 1 has only the SNAP of a leader that was never established. Server 2 leads without it. */
+  const layUnloggedSnapshot = (leader) =>
+    Story.lay([
+      { kind, past: unloggedSnapshot },
+      { kind: leader, past: founded },
+      { kind: leader, past: founded },
+    ], ["/a"]);
+  const endsAtTrunc = async (story) => {
+    await story.made.start(1);
+    await eventually(() => !story.made.isRunning(1), "server 1 ends", { limitMs: 90_000 });
+    assert.equal(story.made.server(1).exit().code, 13);
+  };
+
+  describe(`after a member of ${kind} ended at our TRUNC below its only snapshot`, { skip }, () => {
+    tell({
+      lay: () => layUnloggedSnapshot(OURS),
+      run: async (story) => {
+        await story.start(2, 3);
+        await endsAtTrunc(story);
+        await story.start(1);
+        await story.write([1], "/after");
+        await story.restart(1);
+      },
+      rows: each(1, 2),
+    });
+  });
+
+  describe(`after that member of ${kind} ended at each TRUNC of a Java leader`, { skip }, () => {
+    tell({
+      lay: () => layUnloggedSnapshot(kind),
+      run: async (story) => {
+        await story.start(2, 3);
+        await endsAtTrunc(story);
+        await endsAtTrunc(story);
+      },
+      rows: each(2),
     });
   });
 

@@ -28,6 +28,8 @@ export interface JavaHost {
   readonly currentEpoch: Epoch;
   /** Whether the server of this sid is a simulated Java one as well (release.ts, "spared"). */
   isJava(sid: Sid): boolean;
+  /** The zxid of the last SNAP from a Java leader. It outlives the process. */
+  readonly javaSnap: { zxid: Zxid | null };
   saveEpoch(file: "acceptedEpoch" | "currentEpoch", epoch: Epoch): void;
   newClock(): Clock;
   newServer(tree: Tree, backend: Backend, tracker: SessionTracker | null): Server;

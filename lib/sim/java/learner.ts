@@ -281,6 +281,7 @@ export class JavaLearner implements JavaRole, Backend {
           if (this.#host.isJava(this.#leader)) {
             database.dropAbove(zxid);
             this.#host.log.reopen(zxid);
+            this.#host.javaSnap.zxid = zxid;
           }
           database.adopt(tree, zxid);
           this.#begin();
@@ -302,10 +303,13 @@ export class JavaLearner implements JavaRole, Backend {
   /**
    * Java keeps the first record at or above `to` and loads the newest snapshot, even one above it.
    * Spared when the leader is a Java server too: no member of ours could help there.
+   * Also spared: the exit of a member that has only a Java leader's SNAP to cut (quorum.md 6.11).
    */
   #truncate(to: Zxid): boolean {
-    const { database } = this.#host;
-    return this.#host.isJava(this.#leader) ? database.truncateExactly(to) : database.truncate(to);
+    const { database, javaSnap } = this.#host;
+    if (this.#host.isJava(this.#leader)) return database.truncateExactly(to);
+    const hasOnlyJavaSnap = database.lastZxid === javaSnap.zxid;
+    return database.truncate(to) || (hasOnlyJavaSnap && database.truncateExactly(to));
   }
 
   #begin(): void {

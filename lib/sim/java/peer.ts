@@ -62,6 +62,7 @@ export interface JavaPeerOptions {
   readonly ownsFolder: boolean;
   /** Whether the member of this sid is a simulated Java server now. */
   isJava(sid: Sid): boolean;
+  readonly javaSnap: JavaHost["javaSnap"];
   /** A file was closed without a flush. */
   closed(path: string): void;
 }
@@ -74,6 +75,7 @@ export class JavaPeer implements JavaHost {
   readonly database: JavaDatabase;
   readonly members: Memberships;
   readonly isJava: (sid: Sid) => boolean;
+  readonly javaSnap: JavaHost["javaSnap"];
   readonly #ports: PeerPorts;
   readonly #handler: PeerHandler;
   readonly #clock: Clock;
@@ -102,6 +104,7 @@ export class JavaPeer implements JavaHost {
     this.config = config;
     this.release = options.release;
     this.isJava = options.isJava;
+    this.javaSnap = options.javaSnap;
     this.network = ports.network;
     this.note = ports.note;
     this.#ports = ports;

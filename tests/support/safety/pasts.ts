@@ -22,6 +22,15 @@ export async function founded(folder: Folder): Promise<Epoch> {
   return await shared(folder) + 1n;
 }
 
+/** A member that was far behind, and got a txn that no quorum had in a SNAP. It has no log. */
+export async function unloggedSnapshot(folder: Folder): Promise<Epoch> {
+  await shared(folder);
+  folder.create("/ghost");
+  await folder.snapshot();
+  await folder.forgetOlder();
+  return LOST;
+}
+
 export const LOGGED: Past = {
   title: "that led an epoch and logged it there",
   past: async (folder) => {
