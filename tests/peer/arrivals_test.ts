@@ -10,40 +10,9 @@ import {
   Lobby,
   WAITING_MAX,
 } from "../../lib/server/peer/links/lobby.ts";
-import { passwordOf } from "../../lib/server/requests/passwords.ts";
-import { CLIENT_PORT } from "../../lib/sim/cluster.ts";
-import { SimNetwork } from "../../lib/sim/network.ts";
-import { Process } from "../../lib/sim/world.ts";
 import { FakeLink } from "../support/fakes/link.ts";
-import { held, HeldClients, TIMEOUT_MS } from "./held_clients.ts";
-
-function connectRequest(timeoutMs = TIMEOUT_MS, session = 0n) {
-  const bytes = Buffer.alloc(49);
-  bytes.writeInt32BE(45, 0);
-  bytes.writeInt32BE(timeoutMs, 16);
-  bytes.writeBigInt64BE(session, 20);
-  bytes.writeInt32BE(16, 28);
-  if (session !== 0n) bytes.set(passwordOf(session), 32);
-  return new Uint8Array(bytes);
-}
-
-/** Connects and sends `bytes`. `session` is that of the answer, `closedAt` the time of the close. */
-async function arrive(sim, node, bytes = connectRequest(), host = "10.0.2.1") {
-  const network = new SimNetwork(sim.cluster.internet, new Process(sim.world, "client"), host);
-  const to = { host: node.host, port: CLIENT_PORT };
-  const link = await new Promise((done) => network.dial(to, 1000, done));
-  const client = { link, at: sim.world.now, got: Buffer.alloc(0), session: null, closedAt: null };
-  link.attach({
-    bytes: (chunk) => {
-      client.got = Buffer.concat([client.got, chunk]);
-      if (client.got.length >= 20) client.session = client.got.readBigInt64BE(12);
-    },
-    drained: () => {},
-    closed: () => client.closedAt = sim.world.now,
-  });
-  link.write(bytes);
-  return client;
-}
+import { held, TIMEOUT_MS } from "./held_clients.ts";
+import { arrive, connectRequest, fates } from "./arrival_story.ts";
 
 /** The leader dies, and the next election lasts until the returned function is called. */
 async function longElection(sim) {
@@ -58,50 +27,7 @@ async function longElection(sim) {
   };
 }
 
-const fates = (clients) =>
-  clients.map(({ session, closedAt }) => closedAt ? "closed" : session ? "served" : "waits");
-
 describe("a client that arrives during an election", () => {
-  const ENSEMBLES = {
-    "zkpeers": {},
-    "Java 3.9": { kinds: ["zkpeer", "3.9", "3.9"] },
-    "Java 3.4": { kinds: ["zkpeer", "3.4", "3.4"] },
-    "an observer of Java": { observers: 1, kinds: ["3.9", "3.9", "3.9"] },
-  };
-  for (const [name, options] of Object.entries(ENSEMBLES)) {
-    it(`gets its session, unless it has left: ${name}`, async () => {
-      for (let seed = 1; seed <= 12; seed++) {
-        await new HeldClients({ seed, ...options }).run(async (sim) => {
-          const dice = sim.world.random("arrivals");
-          const node = sim.cluster.nodes.at(options.observers ? -1 : 0);
-          const wanted = dice.oneIn(2) ? [(await sim.at(node)).sessionId] : [];
-          const moving = await arrive(sim, sim.leader);
-          await sim.sleep(100);
-          sim.leader.crash();
-          // The member may not know yet that its leader is dead.
-          const moved = await arrive(sim, node, connectRequest(TIMEOUT_MS, moving.session));
-          await sim.until(() => node.peer.server === null);
-          const stayed = [moved];
-          for (let i = 0; i < 8; i++) {
-            const [request, cut] = [connectRequest(), dice.below(50)];
-            const client = await arrive(sim, node, request.subarray(0, cut));
-            await sim.sleep(dice.below(10));
-            client.link.write(request.subarray(cut));
-            const leaves = dice.pick([null, null, "end", "destroy"]);
-            if (leaves === null) stayed.push(client);
-            else client.link[leaves]();
-          }
-          await sim.allServe();
-          await sim.sleep(100);
-          assert.deepEqual(fates(stayed), stayed.map(() => "served"), `seed ${seed}`);
-          assert.equal(moved.session, moving.session);
-          wanted.push(...stayed.map(({ session }) => session));
-          assert.deepEqual(new Set(node.peer.tree.sessions.keys()), new Set(wanted));
-        });
-      }
-    });
-  }
-
   it(
     "keeps its session if the dead leader was asked about it",
     held(async (sim) => {
@@ -196,30 +122,6 @@ describe("a client that arrives without a leader is closed", () => {
       assert.deepEqual(fates([client]), ["closed"]);
     }),
   );
-
-  it("before it gives up by itself, and within the limits of the hold", async () => {
-    for (let seed = 1; seed <= 12; seed++) {
-      const voters = seed % 2 === 0 ? 3 : 5;
-      const settings = { maxSessionTimeout: "40000" };
-      await new HeldClients({ seed, voters, settings }).run(async (sim) => {
-        const dice = sim.world.random("arrivals");
-        const [node] = sim.others;
-        const timeoutMs = dice.pick([2000, 10_000, 40_000]);
-        sim.isolate(node);
-        const cutAt = sim.world.now;
-        await sim.sleep(5 + dice.below(100));
-        const client = await arrive(sim, node, connectRequest(timeoutMs));
-        await sim.until(() => client.closedAt !== null);
-        assert.ok(client.closedAt - client.at > 50, "it has waited");
-        assert.ok(client.closedAt - client.at < timeoutMs / voters, `seed ${seed}`);
-        assert.ok(client.closedAt - cutAt < Math.min(5000, timeoutMs / 4) + 30, `seed ${seed}`);
-        await sim.sleep(timeoutMs / 4);
-        const again = await arrive(sim, node, connectRequest(timeoutMs));
-        await sim.sleep(10);
-        assert.deepEqual(fates([again]), ["closed"], "it does not wait a second time");
-      });
-    }
-  });
 
   it(
     "as soon as the member hears that the others still have their leader",

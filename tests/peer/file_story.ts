@@ -178,3 +178,12 @@ export async function forEach(name, roles, story, settings) {
     }
   }
 }
+
+export const lostOn = (s) =>
+  s.acknowledged.filter((path) => s.subject.peer.tree.get(path) === undefined);
+
+export async function end(s, isClean = s.dice.oneIn(2)) {
+  if (!isClean) return s.subject.crash();
+  s.subject.stop();
+  assert.ok(await s.until(() => !s.subject.isUp));
+}

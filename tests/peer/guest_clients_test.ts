@@ -6,55 +6,13 @@ import { describe, it } from "node:test";
 import { CLIENT_PORT, ELECTION_PORT, memberLine } from "../../lib/sim/cluster.ts";
 import { GuestMachine } from "../../lib/sim/guest_machine.ts";
 import { HeldClients } from "./held_clients.ts";
+import { atGuest, java, KEPT, replaceLeader } from "./guest_clients_story.ts";
 
-const KEPT = { kept: 1, closed: 0 };
 const closedFor = (reason) => ({ kept: 0, closed: 1, [reason]: 1 });
-const java = (release) => ({ kinds: [release, release, release] });
-
-/**
- * The body of a test. `story` also gets a guest, and a client of it with a session of 10 s. Both have
- * loopback addresses, as on an application's machine.
- */
-const atGuest = (story, options) => () =>
-  new HeldClients(options).run(async (sim) => {
-    const guest = new GuestMachine(sim.cluster, 1, "127.0.0.1");
-    const list = [1n, 2n, 3n].map((sid) => memberLine(sid, false));
-    guest.start(list, { client: { host: guest.host, port: CLIENT_PORT } });
-    await sim.until(() => guest.isJoined);
-    const zk = await sim.at(guest, { host: "127.0.0.2" });
-    await zk.create("/a");
-    await sim.sleep(3000);
-    await story(sim, guest, zk);
-  });
-
-/** Kills the leader, and starts it again when the guest has the next one. */
-async function replaceLeader(sim, guest) {
-  const [leader, { epoch }] = [sim.cluster.leader(), guest.peer.guest];
-  leader.crash();
-  await sim.until(() => guest.peer.guest.epoch > epoch);
-  leader.start();
-  await sim.allServe();
-}
 
 describe("a guest keeps its clients", () => {
   const ENSEMBLES = { "zkpeers": {}, "Java 3.9": java("3.9"), "Java 3.6": java("3.6") };
   for (const [name, options] of Object.entries(ENSEMBLES)) {
-    it(`and answers each request once, whenever the leader dies: ${name}`, async () => {
-      for (let seed = 1; seed <= 12; seed++) {
-        await atGuest(async (sim, guest, zk) => {
-          await zk.addWatch("/a");
-          const asked = [1, 2, 3].flatMap((n) => [
-            zk.set("/a", `${n}`).then(({ version }) => version),
-            zk.get("/a").then(({ stat }) => stat.version),
-          ]);
-          await sim.sleep((seed - 1) / 2);
-          await replaceLeader(sim, guest);
-          assert.deepEqual(await Promise.all(asked), [1, 1, 2, 2, 3, 3], `seed ${seed}`);
-          assert.deepEqual([zk.seen, guest.lastHold], [Array(3).fill("event 3 /a"), KEPT]);
-        }, { seed, ...options })();
-      }
-    });
-
     for (const writes of [true, false]) {
       it(
         `through ten elections in quick succession, ${writes ? "with" : "without"} writes: ${name}`,
@@ -173,25 +131,6 @@ describe("a guest closes its clients at once", () => {
   );
 
   it("when the ensemble was made anew", closes("tree_replaced", 2000, (sim) => sim.loseData()));
-});
-
-it("the client of a guest that is cut off gives up its lock before another can take it", async () => {
-  for (const timeoutMs of [4000, 6000, 10_000, 20_000]) {
-    for (let seed = 1; seed <= 6; seed++) {
-      await atGuest(async (sim, guest) => {
-        const { internet, nodes } = sim.cluster;
-        const holder = await sim.at(guest, { timeoutMs });
-        await holder.create("/lock", null, { ephemeral: true });
-        await sim.sleep(timeoutMs * (1 + seed / 18));
-        for (const { host } of nodes) {
-          internet.cut(guest.host, host);
-          internet.cut(host, guest.host);
-        }
-        await sim.until(() => sim.leader.peer.tree.get("/lock") === undefined);
-        assert.equal(holder.seen[0], "suspended", `${timeoutMs} ms, seed ${seed}`);
-      }, { seed, settings: { tickTime: "2000" } })();
-    }
-  }
 });
 
 describe("a guest that gets a snapshot while its clients wait", () => {

@@ -1,6 +1,7 @@
 // A simulated ensemble whose zkpeers keep their clients, and clients that record all that they notice.
 
 import assert from "node:assert/strict";
+import { ErrorCode } from "../../lib/codec/txn/opcodes.ts";
 import { SimClients } from "../client/sim_clients.ts";
 
 export const TIMEOUT_MS = 10_000;
@@ -75,3 +76,7 @@ export class HeldClients extends SimClients {
 
 /** The body of a test. */
 export const held = (story, options) => () => new HeldClients(options).run(story);
+
+export const LOST = { code: ErrorCode.CONNECTIONLOSS };
+
+export const OBSERVER_OF_FOLLOWER = { observers: 1, settings: { observerMasterPort: "2191" } };

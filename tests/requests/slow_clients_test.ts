@@ -11,24 +11,13 @@ import * as records from "../../lib/codec/records/client.ts";
 import { defaultServerOptions } from "../support/fakes/options.ts";
 import { ErrorCode as E, OpCode } from "../../lib/codec/txn/opcodes.ts";
 import { MULTI_END } from "../../lib/codec/wire/multi.ts";
-import {
-  endTurn,
-  FakeClient,
-  type FakeOptions,
-  FakeServer,
-  OPEN,
-} from "../support/fakes/server.ts";
+import { endTurn, FakeClient, type FakeOptions, FakeServer } from "../support/fakes/server.ts";
 import { it } from "../support/fakes/story.ts";
+import { LITTLE_MEMORY, stall, writeCreate } from "./stalled_client.ts";
 
 const BIG = 1 << 19;
 /** The most that a server writes for a client that does not read, plus one node. */
 const PORTION_MAX = (4 << 20) + 2 * BIG;
-
-/** Connections are closed at about 64 MiB of unsent bytes. */
-const LITTLE_MEMORY = { budgetBytes: 8 << 20, inTransitBytes: 28 << 20 };
-
-const writeCreate = (path: string, data: Uint8Array | null = null) => (out: Output) =>
-  records.writeCreateRequest(out, { path, data, acl: OPEN, flags: 0 });
 const writePath = (path: string) => (out: Output) => {
   out.ustring(path);
   out.boolean(false);
@@ -61,12 +50,6 @@ function taken(client: FakeClient): { size: number; headers: string[] } {
     headers.push(`${bytes.readInt32BE(at + 4)} ${bytes.readInt32BE(at + 16)}`);
   }
   return { size: bytes.length, headers };
-}
-
-/** From now on, the socket takes nothing until {@link drained}. */
-function stall(client: FakeClient): void {
-  const send = client.send.bind(client);
-  client.send = (bytes) => (client.queued += bytes.length, send(bytes));
 }
 
 /** The socket reports that it has room. */
@@ -196,37 +179,6 @@ describe("reads that count very many nodes", () => {
       if (!isClosed) assert.equal(taken(client).headers.length, count + 2);
       assert.equal(server.server.inspection.outstanding, 0);
     }
-  });
-});
-
-describe("events", () => {
-  const path = `/${"x".repeat(30_000)}`; // a larger write would wait for memory
-  /** A client that watches everything and reads nothing, with this many megabytes of events. */
-  function withEvents(megabytes: number): FakeClient {
-    const server = new FakeServer({ limits: LITTLE_MEMORY });
-    const [watcher, writer] = [server.connect(), server.connect()];
-    watcher.ask(
-      OpCode.addWatch,
-      (out) => records.writeAddWatchRequest(out, { path: "/", mode: 1 }),
-    );
-    watcher.queued = 500 << 20; // a very long reply may be on its way
-    stall(watcher);
-    for (let done = 0; done < megabytes; done += 0.06) {
-      writer.ask(OpCode.create, writeCreate(path));
-      writer.ask(OpCode.delete, (out) => records.writeDeleteRequest(out, { path, version: -1 }));
-      writer.take();
-    }
-    return watcher;
-  }
-
-  it("disconnect a client that never reads them", () => {
-    assert.equal(withEvents(75).isClosed, true);
-  });
-
-  it("are sent after a long reply, and the client stays connected", () => {
-    const watcher = withEvents(50);
-    assert.equal(watcher.isClosed, false);
-    assert.ok(watcher.take().length > 45e6);
   });
 });
 

@@ -7,46 +7,17 @@ import { OpCode } from "../../lib/codec/txn/opcodes.ts";
 import {
   createFrame,
   getFrame,
-  joined,
   PING,
   pinnedBy,
-  Reader,
   readers,
   readFrame,
   repeated,
   setFrame,
   withChildren,
 } from "../support/fakes/crowd.ts";
-import { endTurn, FakeClient, FakeServer } from "../support/fakes/server.ts";
+import { endTurn, FakeClient } from "../support/fakes/server.ts";
 import { it } from "../support/fakes/story.ts";
-
-const LIMIT = 4 * MIB;
-const SIZE = 300_000;
-
-/**
- * A server whose budget is full, so that unsent bytes have only their own share. Replies of
- * different znodes are copies here, like different lists, because lent data is not counted.
- */
-function stage(count, options, znodes = count, size = SIZE) {
-  const limits = { inTransitBytes: LIMIT, ...znodes > 1 && { sharedFromBytes: Infinity } };
-  const world = new FakeServer({ limits, server: { slowRequestMs: 0 } });
-  const all = readers(world, count, options);
-  const quiet = new Reader(world);
-  for (let i = 0; i < znodes; i++) quiet.client.raw(createFrame(`/${i}`, size));
-  quiet.frames = [];
-  for (const one of all) one.isFast = false;
-  return { world, all, quiet, fill: () => world.limits.budgetBytes = 0 };
-}
-
-/** Lets time pass, while the readers take so many bytes a second and everybody pings. */
-function run(world, reading, pinging, ms, bytesPerSecond, look = () => {}) {
-  for (let at = 0; at < ms; at += 100) {
-    for (const one of reading) one.take(bytesPerSecond / 10);
-    if (at % 1000 === 0) { for (const one of pinging) if (!one.client.isHeld) one.says(PING); }
-    world.pass(100);
-    look();
-  }
-}
+import { LIMIT, run, SIZE, stage } from "./unsent_stage.ts";
 
 const answered = (all) => all.filter(({ frames }) => frames.includes(1)).length;
 const closed = (all) => all.filter(({ client }) => client.isClosed).length;
@@ -243,23 +214,5 @@ describe("the memory that is set aside for TLS", () => {
     world.limits.budgetBytes = world.tree.usedBytes + MIB;
     for (let i = 0; i < 400; i++) quiet.client.raw(setFrame(path, 0));
     assert.equal(closed([deaf]), 1);
-  });
-});
-
-describe("a reply that is longer than the limit", () => {
-  it("is served, and does not keep other large replies waiting while it leaves slowly", () => {
-    const { world, all: [first, second], quiet, fill } = stage(2, {}, 1);
-    withChildren(world, "/list", 60_000);
-    withChildren(world, "/other", 60_000);
-    fill();
-    first.says(readFrame(OpCode.getChildren, "/list"));
-    run(world, [first], [], 1000, 100_000);
-    quiet.client.raw(joined([getFrame("/0")]));
-    assert.deepEqual([first.client.queued > LIMIT, quiet.count], [true, 1]);
-    second.says(readFrame(OpCode.getChildren, "/other"));
-    run(world, [first, second], [], 1000, 100_000);
-    assert.equal(second.client.queued, 0, "a second one waits");
-    run(world, [first, second], [], 3000, 1e7);
-    assert.deepEqual([first.count, second.count], [1, 1]);
   });
 });

@@ -1507,7 +1507,7 @@ export const GUARD_MUTANTS = rows<string>(
     "server/requests/parting.ts",
     "state.isParting = true;",
     "",
-    "peer/planned_stop",
+    "system/peer/planned_stop",
   ],
   [
     "a stop closes a client whose write is open",
@@ -1521,21 +1521,21 @@ export const GUARD_MUTANTS = rows<string>(
     "server/requests/parting.ts",
     "if (conn.withheldWrites > 0 && conn.out !== null) return true;",
     "",
-    "peer/planned_stop",
+    "system/peer/planned_stop",
   ],
   [
     "a follower stops before its observers have their answers",
     "server/peer/planned_stop.ts",
     " && !observers?.openWriters",
     "",
-    "peer/planned_stop",
+    "system/peer/planned_stop",
   ],
   [
     "a client that has left during a hold gets a session",
     "server/peer/links/lobby.ts",
     "ended: () => this.#dismiss(visitor),",
     "ended: () => {},",
-    "peer/arrivals",
+    "system/peer/arrivals",
   ],
   [
     "the count of an IPv6 host's waiting clients never falls",
@@ -1549,7 +1549,7 @@ export const GUARD_MUTANTS = rows<string>(
     "server/peer/client_hold.ts",
     ", arrivedAt + patience);",
     ");",
-    "peer/arrivals",
+    "system/peer/arrivals",
   ],
   // undo.md
   [

@@ -4,7 +4,6 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { ErrorCode, OpCode } from "../../lib/codec/txn/opcodes.ts";
 import { Account, type Use, WHOLE } from "../../lib/server/usage/account.ts";
-import { noCounts } from "../../lib/server/usage/counts.ts";
 import { clientName, foldedPath, widerPath } from "../../lib/server/usage/names.ts";
 import { samplingError, sumOfReports } from "../../lib/server/usage/report.ts";
 import { Sampler } from "../../lib/server/usage/sampler.ts";
@@ -185,19 +184,6 @@ describe("an account", () => {
       }
     });
   }
-
-  it("stays within its limit with a million different paths, and shows their parent", () => {
-    const { paths } = new Account({ ...LIVE, rowsMax: 2000 }, 0);
-    const one = { ...noCounts(), cost: 1, reads: 1 };
-    let most = 0;
-    for (let i = 0; i < 1_000_000; i++) {
-      paths.add(`/data/k${i}`, i >> 17, one);
-      most = Math.max(most, paths.size);
-    }
-    assert.equal(most, 2000);
-    const [{ name, recent: { reads } }] = paths.read(0, 200).entries;
-    assert.ok(name === "/data/**" && reads > 999_000, `${name} ${reads}`);
-  });
 
   it("adds up with those of other servers", () => {
     const reports = [["a", "b"], ["b", "b"]].map((clients) => {

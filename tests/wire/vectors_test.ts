@@ -2,20 +2,17 @@
 
 import assert from "node:assert/strict";
 import { Buffer } from "node:buffer";
-import { spawnSync } from "node:child_process";
 import { describe, it } from "node:test";
 import { isShape, isVector } from "../../lib/codec/bytes/shape.ts";
 import { REQUESTS, RESPONSES } from "../../lib/codec/wire/bodies.ts";
 import { PAYLOAD_FORMS, TXN_SHAPES } from "../../lib/codec/wire/forms.ts";
 import { partCodec, resultCodec } from "../../lib/codec/wire/multi.ts";
 import { client, disk, makeTxn, OpCode, opName, PacketType, quorum, txn } from "../../mod.ts";
-import { lacking } from "../support/programs.ts";
 import { SUPPORTED_RELEASES } from "../support/servers/java_dist.ts";
-import { blocksOf, PAGE, readVectors, VECTORS } from "../support/wire_page.ts";
+import { readVectors } from "../support/wire_page.ts";
 import { bytesOf, codecFor } from "./vectors.ts";
 
 const { vectors, releases } = readVectors();
-const skip = lacking("python3");
 const NO_BYTES = new Uint8Array(0);
 
 /** A record from the JSON of the file. Both must have the same fields. */
@@ -220,16 +217,4 @@ describe("the test vectors", () => {
   it("come from every release that we are compared with", () => {
     assert.deepEqual(SUPPORTED_RELEASES.filter((release) => !releases.includes(release)), []);
   });
-
-  it(
-    "of the election are rebuilt from their fields by the Python program of the manual",
-    { skip },
-    () => {
-      const [{ code, output }] = blocksOf(PAGE, "python");
-      const { status, stdout, stderr } = spawnSync("python3", ["-c", code, VECTORS], {
-        encoding: "utf8",
-      });
-      assert.deepEqual({ status, stdout, stderr }, { status: 0, stdout: output, stderr: "" });
-    },
-  );
 });
