@@ -1578,7 +1578,7 @@ export const GUARD_MUTANTS = rows<string>(
     "cli/data/accident.ts",
     "if (items.length > 0) {",
     "if (false) {",
-    "undo/taken_items",
+    "system/undo/taken_items",
   ],
   [
     "an undo adds items to a queue of another ensemble",

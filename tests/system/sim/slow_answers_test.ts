@@ -3,10 +3,10 @@
 
 import assert from "node:assert/strict";
 import { it } from "node:test";
-import { statusOf } from "../../lib/server/admin/status.ts";
-import { Monitor, TESTS_MS } from "../../lib/tools/remote/monitor.ts";
-import { Seeded } from "../support/generate.ts";
-import { Trial } from "./verdict_run.ts";
+import { statusOf } from "../../../lib/server/admin/status.ts";
+import { Monitor, TESTS_MS } from "../../../lib/tools/remote/monitor.ts";
+import { Seeded } from "../../support/generate.ts";
+import { Trial } from "../../sim/verdict_run.ts";
 
 /** Holds the first bytes of each connection back for `delayOf(word)`. */
 function delayed({ network, newClock }, delayOf) {

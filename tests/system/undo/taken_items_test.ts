@@ -6,14 +6,14 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { it } from "node:test";
-import { Aftermath } from "../../lib/tools/backup/aftermath.ts";
-import { SubtreeChanges } from "../../lib/tools/backup/subtree_changes.ts";
-import { connect, startServer } from "../../mod.ts";
-import { treeAfter } from "../support/data/store_open.ts";
-import { createPart, deletePart, txnOf } from "../support/data/tree_txns.ts";
-import { fakeIo, runHere } from "../support/fakes/io.ts";
-import { Seeded } from "../support/generate.ts";
-import { eventually } from "../support/until.ts";
+import { Aftermath } from "../../../lib/tools/backup/aftermath.ts";
+import { SubtreeChanges } from "../../../lib/tools/backup/subtree_changes.ts";
+import { connect, startServer } from "../../../mod.ts";
+import { treeAfter } from "../../support/data/store_open.ts";
+import { createPart, deletePart, txnOf } from "../../support/data/tree_txns.ts";
+import { fakeIo, runHere } from "../../support/fakes/io.ts";
+import { Seeded } from "../../support/generate.ts";
+import { eventually } from "../../support/until.ts";
 
 const SETTINGS = [
   "preAllocSize=64",
