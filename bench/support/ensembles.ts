@@ -47,7 +47,9 @@ export class BenchEnsemble implements Side {
   private constructor(kind: Kind, mixed: MixedEnsemble, adminPorts: readonly number[]) {
     this.#adminPorts = adminPorts;
     const { checkout } = kind.launch;
-    this.#canStepDown = checkout === undefined || existsSync(`${checkout}/lib/peer/step_down.ts`);
+    this.#canStepDown = checkout === undefined ||
+      // Release 1.4.0 has the second one.
+      ["lib/server/peer", "lib/peer"].some((dir) => existsSync(`${checkout}/${dir}/step_down.ts`));
     this.label = kind.label;
     this.tag = kind.tag;
     this.tuning = kind.tuning;

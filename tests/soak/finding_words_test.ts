@@ -46,10 +46,10 @@ after(() => rmSync(copy, { recursive: true }));
 
 it("the findings of all recordings stay the same when their words are removed", async () => {
   cpSync(join(ROOT, "lib"), copy, { recursive: true });
-  for (const file of filesIn(join(copy, "capture", "incidents"), /\.ts$/)) {
+  for (const file of filesIn(join(copy, "tools/capture/incidents"), /\.ts$/)) {
     writeFileSync(file, withoutWords(readFileSync(file, "utf8")));
   }
-  const wordless = await import(pathToFileURL(join(copy, "capture", "iterate.ts")).href);
+  const wordless = await import(pathToFileURL(join(copy, "tools/capture/iterate.ts")).href);
   const codesOf = ({ text: _t, guess: _g, check: _c, ...codes }) => codes;
   let changed = 0;
   for (const file of filesIn(join(ROOT, "fixtures", "captures"), /\.pcap(ng)?\.gz$/)) {

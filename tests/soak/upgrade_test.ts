@@ -52,6 +52,8 @@ const CODEC_PROGRAMS = 14;
 const NEEDING_JAVA = 3;
 /** What that manual shows and this release lacks. Each has its step in upgrading.md. */
 const GONE = [];
+/** Release 1.4.0 has the second one. */
+const CONFIG_DIRECTORIES = ["lib/server/config", "lib/config"];
 
 const commandOf = (checkout) => zkpeerCommand(undefined, undefined, checkout);
 
@@ -246,7 +248,8 @@ async function upgradeAndGoBack(old) {
 /** The commands, options, keys and exports of a checkout, each with the words that a page shows. */
 async function namesOf(checkout) {
   const load = (path) => import(pathToFileURL(join(checkout, path)).href);
-  const { KEYS } = await load("lib/server/config/keys_access.ts");
+  const config = CONFIG_DIRECTORIES.find((path) => fs.existsSync(join(checkout, path)));
+  const { KEYS } = await load(`${config}/keys_access.ts`);
   const plain = [...Object.keys(await load("mod.ts")), ...KEYS.map(({ name }) => name)];
   const names = new Map(plain.map((name) => [name, name]));
   for (const [command, [, loadCommand]] of (await load("lib/cli/main.ts")).COMMANDS) {
