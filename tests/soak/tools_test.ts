@@ -16,10 +16,12 @@ function run(tool: string, args: string[] = [], env = {}) {
   });
 }
 
-it("code that the simulator never runs is listed, and no more of it lacks a reason", (t) => {
-  const { status, stdout, stderr } = run("branches");
+it("branches.ts prints the places that the simulator never runs", () => {
+  const { status, stdout, stderr } = run("branches", ["--seeds", "1..1"]);
   assert.equal(status, 0, stdout + stderr);
-  t.diagnostic(stdout.trim());
+  const directories = stdout.match(/(?<=^lib\/server\/)\w+(?=\/\S+\.ts:\d+ )/gm);
+  assert.deepEqual(new Set(directories), new Set(["peer", "store", "zab"]));
+  assert.match(stdout, new RegExp(`^${directories.length} places never ran `, "m"));
 });
 
 it("mutants.ts fails only for a mutant that nothing finds", () => {
