@@ -120,7 +120,7 @@ describe("the console in a browser", { skip }, () => {
     await page.shows("#members", `member ${leader} down`);
     const tookMs = Math.round(performance.now() - began);
     console.log(`shown after ${tookMs} ms`);
-    // A slow machine must not fail a landing, so only the check of a release has this bound.
+    // A slow machine must not fail a landing, so only --all-rows has this bound.
     if (runsAllRows()) assert.ok(tookMs < 3000);
     await page.shows("#verdict", "degraded");
   });

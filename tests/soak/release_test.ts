@@ -13,7 +13,7 @@ import { tryAll } from "../tools/release/trial.ts";
 
 describe("the files of a release", () => {
   const root = fileURLToPath(new URL("../..", import.meta.url));
-  const commit = commitOf(root); // the results of the check may be committed meanwhile
+  const commit = commitOf(root);
   const place = mkdtempSync(join(tmpdir(), "zkpeer-release-"));
   const [first, second] = ["first", "second"].map((name) => join(place, name));
   const buildIn = (folder: string) => {

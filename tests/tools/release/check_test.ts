@@ -1,237 +1,251 @@
+// The release check, on small repositories whose parts are shell scripts.
+
 import assert from "node:assert/strict";
 import * as fs from "node:fs";
 import { tmpdir } from "node:os";
-import { dirname, join } from "node:path";
+import { basename, dirname, join } from "node:path";
 import process from "node:process";
-import { after, before, describe, it } from "node:test";
+import { after, describe, it } from "node:test";
 import { fileURLToPath } from "node:url";
+import { runHere } from "../../support/fakes/io.ts";
 import { LAST_RELEASE } from "../../support/last_release.ts";
 import { lacking } from "../../support/programs.ts";
-import { check, type Part, partsOf, seedOf } from "./check.ts";
-import { ExitCode, RESULTS_FILE, run } from "./checkout.ts";
+import { check, STAGES } from "./check.ts";
+import { commitOf, ExitCode, Refusal, run } from "./checkout.ts";
 
-let place: string;
-
+const ROOT = fileURLToPath(new URL("../../..", import.meta.url));
 const GIT = "git -c user.name=a -c user.email=a@b -c commit.gpgsign=false";
+const PASS = "echo 2 passed, 0 failed, 0 skipped";
 
-/** A repository whose parts are shell scripts. */
-function project(scripts: Record<string, string>) {
-  const root = join(fs.mkdtempSync(join(place, "project-")), "checkout");
-  const files = {
-    file: "a\n",
-    "lib/code": "a\n",
-    "mod.ts": "a\n",
-    "deno.json": '{ "version": "1" }',
-    [RESULTS_FILE]: "",
-  };
-  for (const [name, text] of Object.entries(files)) {
-    fs.mkdirSync(dirname(join(root, name)), { recursive: true });
-    fs.writeFileSync(join(root, name), text);
-    fs.utimesSync(join(root, name), 0, 0);
-  }
-  run(root, ["sh", "-c", `git init && git add . && ${GIT} commit -m a`]);
-  return checkoutAt(
-    root,
-    Object.entries(scripts).map(([name, script]) => ({ name, command: ["sh", "-c", script] })),
-  );
-}
+const cloneIn = (text: string) => /^checking commit \w+ in (.+)$/m.exec(text)?.[1];
+/** The row of a part in the result, without its name and its time. */
+const rowIn = (text: string, name: string) =>
+  new RegExp(`^${name} +(\\w+) +\\d+ s  (.*)$`, "m").exec(text)?.slice(1).join(": ");
 
-/** `ran` lists the parts that a check has started. */
-function checkoutAt(root: string, parts: Part[]) {
-  const folder = `${root}-logs`;
-  const go = (options = {}) => {
-    const lines: string[] = [];
-    const print = (line: string) => void lines.push(line);
-    const code = check({ root, folder, parts, only: [], isReport: false, print, ...options });
-    const ran = lines.flatMap((line) => /^running (\S+)/.exec(line)?.[1] ?? []);
-    return { code, ran, text: lines.join("\n") };
-  };
-  /** Changes one file, and commits it with the results. */
-  const commit = (file: string, text: string) => {
-    fs.writeFileSync(join(root, file), text);
-    run(root, ["sh", "-c", `${GIT} commit -am a`]);
-  };
-  const clone = () => {
-    run(root, ["git", "clone", "--depth=1", `file://${root}`, `${root}-clone`]);
-    return checkoutAt(`${root}-clone`, parts);
-  };
-  return { root, folder, go, commit, clone };
-}
+/** To remove at the end. */
+const directories: string[] = [];
 
-it("the check of a release has one part for each file of interop and soak", () => {
-  const parts = partsOf(fileURLToPath(new URL("../../..", import.meta.url)));
-  const wordsOf = (name: string) =>
-    parts.find((part) => part.name === name).command.slice(2).join(" ");
-  assert.equal(wordsOf("interop/tls"), "interop --only tests/interop/tls_test.ts --all-rows");
-  assert.equal(wordsOf("soak/ledger"), "soak --only tests/soak/ledger_test.ts");
-});
+/** A repository with two commits. Its scripts may leave files in `place`, which is outside it. */
+function project() {
+  const place = fs.mkdtempSync(join(tmpdir(), "zkpeer-project-"));
+  directories.push(place);
+  const root = join(place, "checkout");
+  const shell = (script: string) => run(root, ["sh", "-ec", script]);
+  fs.mkdirSync(root);
+  shell(`git init; echo ignored >.gitignore; echo old >file; git add .; ${GIT} commit -m old
+    echo new >file; ${GIT} commit -am new`);
 
-it("each version draws other mutants, from what has changed since the release before it", () => {
-  const root = fileURLToPath(new URL("../../..", import.meta.url));
-  const versions = fs.readFileSync(join(root, "CHANGELOG.md"), "utf8").match(/(?<=^## )\d\S+/gm);
-  assert.ok(versions.slice(0, 2).includes(LAST_RELEASE.version), "set LAST_RELEASE");
-  assert.equal(new Set(versions.map(seedOf)).size, versions.length);
-  assert.equal(
-    partsOf(root).at(-1).command.slice(2).join(" "),
-    `mutants --seed ${seedOf(versions[0])} --count 100 --since ${LAST_RELEASE.commit}`,
-  );
-});
-
-describe("the check of a release", { skip: lacking("git") }, () => {
-  before(() => void (place = fs.mkdtempSync(join(tmpdir(), "zkpeer-check-"))));
-  after(() => fs.rmSync(place, { recursive: true, force: true }));
-
-  it("continues where it stopped, and ends with 0 only when every part has passed", () => {
-    const { go } = project({ one: "echo 2 passed, 0 failed, 0 skipped", two: "true" });
-    const first = go({ only: ["one"] });
-    assert.deepEqual([first.code, first.ran], [ExitCode.incomplete, ["one"]]);
-    assert.match(first.text, /^one +passed on \w{8} in \d+ s; 2 passed.*\ntwo +NOT RUN$/m);
-    assert.deepEqual(go({ isReport: true }).ran, []);
-    const second = go();
-    assert.deepEqual([second.code, second.ran], [ExitCode.passed, ["two"]]);
-    assert.throws(() => go({ only: ["three"] }), /no part matches three/);
-  });
-
-  it("repeats one part alone, although its name is the start of another's", () => {
-    const { go } = project({ sim: "true", sim_reconfig: "true" });
-    assert.deepEqual(go({ only: ["sim"] }).ran, ["sim"]);
-    assert.deepEqual(go({ only: ["si"] }).ran, ["sim", "sim_reconfig"]);
-  });
-
-  it("goes on after a failure, repeats that part, and still names the failure", () => {
-    const { go, folder } = project({
-      one: "test -e ../mark || { touch ../mark; false; }",
-      two: "true",
+  /** Each stage has the scripts of its parts, by their names. */
+  async function go(stages: Record<string, string>[], { from = root, onText = (_) => {} } = {}) {
+    let text = "";
+    const code = await check({
+      root: from,
+      stages: stages.map((scripts) =>
+        Object.entries(scripts).map(([name, script]) => ({ name, command: ["sh", "-ec", script] }))
+      ),
+      write: (more) => onText(text += more),
     });
-    const first = go();
-    assert.deepEqual([first.code, first.ran], [ExitCode.failed, ["one", "two"]]);
-    const second = go();
-    assert.deepEqual([second.code, second.ran], [ExitCode.passed, ["one"]]);
-    assert.match(second.text, /^one +passed.*it FAILED once before$/m);
-    assert.deepEqual(fs.readdirSync(folder).sort(), ["one-1.log", "one-2.log", "two-1.log"]);
+    directories.push(cloneIn(text));
+    return { code, text };
+  }
+  return { place, root, shell, go };
+}
+
+/** A script that fails if the file does not appear within a minute. */
+const waitFor = (file: string) =>
+  `for _ in $(seq 1200); do test -e ${file} && break; sleep 0.05; done; test -e ${file}`;
+
+describe("the parts of the release check", () => {
+  const wordsAfter = (option: string) =>
+    STAGES.flat().filter(({ command }) => command.includes(option))
+      .map(({ command }) => command[command.indexOf(option) + 1]);
+
+  it("begin with .ci/run alone", () => {
+    assert.deepEqual(STAGES[0].map(({ command }) => command), [[".ci/run"]]);
+    fs.accessSync(join(ROOT, ".ci/run"), fs.constants.X_OK);
   });
 
-  it("keeps the share of mutants that survived the first run of a version", () => {
-    const { go, commit, clone } = project({ draw: "cat file; grep -q ' 0 survived' file" });
-    commit("file", "seed 7: 40 found, 3 harmless, 7 survived\n");
-    const first = /7 of 50 mutants \(14%\) survived its first run/;
-    assert.match(go().text, first);
-    commit("file", "seed 7: 47 found, 3 harmless, 0 survived\n");
-    const { code, text } = clone().go();
+  it("name the upgrade and both suites by files that exist", () => {
+    const files = wordsAfter("--only").filter((file) => fs.existsSync(join(ROOT, file)));
+    const wanted = ["upgrade", "kazoo_suite", "go_suite"];
+    assert.deepEqual(files, wanted.map((name) => `tests/soak/${name}_test.ts`));
+  });
+
+  it("leave the stored data of all releases to files that .ci/run runs", () => {
+    const inCi = fs.readdirSync(join(ROOT, "tests"), { recursive: true }).map(String)
+      .filter((file) => dirname(file) !== "soak").map((file) => basename(file));
+    for (const name of ["released_data_test.ts", "released_folders_test.ts"]) {
+      assert.ok(inCi.includes(name), `${name} needs a part of its own`);
+    }
+  });
+
+  it("run each of 500 seeds once", () => {
+    const from = (first: number, last: number) =>
+      Array.from({ length: last - first + 1 }, (_, at) => first + at);
+    const ranges = wordsAfter("--seeds").map((range) => range.split("..").map(Number));
+    assert.deepEqual(ranges.flatMap(([first, last]) => from(first, last)), from(1, 500));
+  });
+
+  it("upgrade from the newest release, or from the one before a version that is being released", () => {
+    const versions = fs.readFileSync(join(ROOT, "CHANGELOG.md"), "utf8").match(/(?<=^## )\d\S+/gm);
+    assert.ok(versions.slice(0, 2).includes(LAST_RELEASE.version), "set LAST_RELEASE");
+  });
+});
+
+describe("the release check", { skip: lacking("git") }, () => {
+  after(() => directories.forEach((path) => fs.rmSync(path, { recursive: true, force: true })));
+
+  it("ends with 0 when every part passes, and prints each part and the commit", async () => {
+    const { go, root } = project();
+    const { code, text } = await go([{ one: `echo 1 passed, 0 failed, 0 skipped; ${PASS}` }, {
+      two: `sleep 1; ${PASS}`,
+    }]);
     assert.equal(code, ExitCode.passed);
-    assert.match(text, first);
-    commit("deno.json", '{ "version": "2" }');
-    assert.match(go().text, /0 of 50 mutants \(0%\) survived its first run/);
+    assert.equal(rowIn(text, "one"), "passed: 2 passed, 0 failed, 0 skipped");
+    assert.match(text, /^two +passed +[1-9]\d* s /m);
+    assert.match(text, new RegExp(`\ncommit ${commitOf(root)} passed: 2 of 2 parts .* s\n$`));
   });
 
-  it("goes on in a fresh clone after an interruption and a further commit", () => {
-    const { go, commit, clone } = project({ one: "true", two: "true", three: "true" });
-    const print = (line: string) => assert.doesNotMatch(line, /^running two/, "interrupted");
-    assert.throws(() => go({ print }), /interrupted/);
-    assert.match(go({ isReport: true }).text, /^commit \S+results.jsonl to keep these results$/m);
-    commit("file", "b\n");
-    const { code, ran, text } = clone().go();
-    assert.deepEqual([code, ran], [ExitCode.passed, ["two", "three"]]);
-    assert.match(text, /3 of 3 parts passed.*; 0 ran before the last change of the product/);
+  const FAILURES = [
+    [
+      "has a test that fails",
+      "echo 2 passed, 1 failed, 0 skipped",
+      "2 passed, 1 failed, 0 skipped; a test failed",
+    ],
+    [
+      "skips a test",
+      "echo 2 passed, 0 failed, 1 skipped",
+      "2 passed, 0 failed, 1 skipped; a test was skipped",
+    ],
+    [
+      "has a seed that fails",
+      "echo '5 seeds, 0.1 h simulated; 1 failed'",
+      "4 passed, 1 failed, 0 skipped; a test failed",
+    ],
+    [
+      "fails in a step without tests",
+      `${PASS}; echo FAILED: static checks; exit 1`,
+      "2 passed, 0 failed, 0 skipped; it ended with 1",
+    ],
+    ["is killed", `${PASS}; kill -KILL $$`, "2 passed, 0 failed, 0 skipped; it ended with SIGKILL"],
+    ["lacks its program", "./absent", "it ended with 127"],
+    ["prints no totals", "true", "it ran no test"],
+    [
+      "counts no test",
+      "echo 0 passed, 0 failed, 0 skipped",
+      "0 passed, 0 failed, 0 skipped; it ran no test",
+    ],
+    [
+      "changes a file of the commit",
+      `echo other >file; ${PASS}`,
+      "2 passed, 0 failed, 0 skipped; files differ from the commit: file",
+    ],
+    [
+      "moves to another commit",
+      `git checkout -q HEAD~; ${PASS}`,
+      "2 passed, 0 failed, 0 skipped; files differ from the commit: file",
+    ],
+  ];
+  for (const [what, script, details] of FAILURES) {
+    it(`fails if a part ${what}`, async () => {
+      const { code, text } = await project().go([{ one: PASS }, { two: script }]);
+      assert.deepEqual([code, rowIn(text, "two")], [ExitCode.failed, `FAILED: ${details}`]);
+      assert.match(text, /\ncommit \w{40} FAILED: 1 of 2 parts passed in \d+ s\n$/);
+    });
+  }
+
+  it("counts the seeds in the real output of the simulator", async () => {
+    const { go, place } = project();
+    const { out } = await runHere(["sim", "--seed", "1", "--members", "1", "--minutes", "1s"]);
+    fs.writeFileSync(join(place, "output"), out);
+    const { text } = await go([{ seeds: `cat ${place}/output` }]);
+    assert.equal(rowIn(text, "seeds"), "passed: 1 passed, 0 failed, 0 skipped");
   });
 
-  it("names the parts that ran before the last change of the product, and repeats them on demand", () => {
-    const { go, commit, root } = project({ one: "true", two: "true" });
-    go();
-    commit("lib/code", "b\n");
-    const { code, ran, text } = go({ only: ["two"] });
-    assert.deepEqual([code, ran], [ExitCode.passed, ["two"]]);
-    assert.match(
-      text,
-      /^one +passed .*; it ran before the last change of the product\ntwo +passed [^;]*$/m,
-    );
-    assert.match(text, /; 1 ran before the last change of the product/);
-    const lines = fs.readFileSync(join(root, RESULTS_FILE), "utf8").trim().split("\n");
-    assert.deepEqual(lines.map((line) => JSON.parse(line).name), ["one", "two"]);
+  it("goes on after a failure, and keeps the logs", async () => {
+    const one = "mkdir -p .cache/test-logs; echo why >.cache/test-logs/one.log; false";
+    const { code, text } = await project().go([{ one }, { two: PASS }]);
+    assert.equal(code, ExitCode.failed);
+    assert.match(rowIn(text, "two"), /^passed/);
+    const logs = /^the logs are in (.+);/m.exec(text)[1];
+    assert.equal(fs.readFileSync(join(logs, "one.log"), "utf8"), "why\n");
   });
 
-  it("counts a failure of a part that has passed before", () => {
-    const { go, commit } = project({ one: "grep a file" });
-    assert.equal(go().code, ExitCode.passed);
-    commit("file", "b\n");
-    assert.equal(go({ only: ["one"] }).code, ExitCode.failed);
-    assert.equal(go({ isReport: true }).code, ExitCode.failed);
+  it("runs the stages in their order, and the parts of one side by side", async () => {
+    const { go, place } = project();
+    const { code } = await go([{ one: `sleep 0.2; touch ${place}/1; ${PASS}` }, {
+      two: `test -e ${place}/1; touch ${place}/2; ${waitFor(`${place}/3`)}; ${PASS}`,
+      three: `touch ${place}/3; ${waitFor(`${place}/2`)}; ${PASS}`,
+    }]);
+    assert.equal(code, ExitCode.passed);
   });
 
-  it("shows the result of another version, and does not count it", () => {
-    const { go, commit } = project({ one: "true" });
-    go();
-    commit("deno.json", '{ "version": "2" }');
-    const { code, text } = go({ isReport: true });
-    assert.equal(code, ExitCode.incomplete);
-    assert.match(text, /^one +NOT RUN for this version; 1 passed on /m);
-    assert.deepEqual(go().ran, ["one"]);
+  it("shows both output streams of a part while it runs", async () => {
+    const { go, place } = project();
+    const seen = join(place, "seen");
+    const onText = (text) =>
+      /^out$/m.test(text) && /^err$/m.test(text) && fs.writeFileSync(seen, "");
+    const one = `echo out; echo err >&2; ${waitFor(seen)}; ${PASS}`;
+    assert.equal((await go([{ one }], { onText })).code, ExitCode.passed);
   });
 
-  it("counts a part during which the results were committed, but no other file", () => {
-    const results = project({ one: "true", two: `${GIT} commit -am results` });
-    assert.equal(results.go().code, ExitCode.passed);
-    const other = project({ one: `echo b >file; ${GIT} commit -am file` });
-    assert.throws(other.go, /the checkout changed while one ran/);
+  const CHANGES = [
+    ["a changed file", "echo other >file", " M file"],
+    ["a staged file", "echo other >file; git add file", "M  file"],
+    ["a new file", "touch new", "?? new"],
+  ];
+  for (const [what, script, line] of CHANGES) {
+    it(`refuses a checkout with ${what}, and runs nothing`, async () => {
+      const { go, shell } = project();
+      shell(script);
+      const refusal = await go([{ one: PASS }], { onText: assert.fail }).catch((error) => error);
+      assert.ok(refusal instanceof Refusal);
+      assert.equal(
+        refusal.message,
+        `the check runs on a commit; commit or remove these changes:\n${line}`,
+      );
+    });
+  }
+
+  it("gives the parts the history, and no file that git ignores", async () => {
+    const { go, shell } = project();
+    shell("touch ignored");
+    const one = `test ! -e ignored; git show HEAD~:file | grep old; ${PASS}`;
+    assert.equal((await go([{ one }])).code, ExitCode.passed);
   });
 
-  it("refuses a checkout with a changed or a new file, also after all has passed", () => {
-    for (const name of ["file", "new"]) {
-      const { go, root } = project({ one: "true" });
-      go();
-      fs.writeFileSync(join(root, name), "b\n");
-      assert.throws(() => go({ isReport: true }), /commit or remove these changes/);
+  it("checks the commit of a worktree that is on no branch", async () => {
+    const { go, shell, place } = project();
+    const from = join(place, "worktree");
+    shell(`git worktree add --detach ${from}; cd ${from}; echo own >file; ${GIT} commit -am own`);
+    assert.equal((await go([{ one: `grep own file; ${PASS}` }], { from })).code, ExitCode.passed);
+  });
+
+  it("stays on its commit while the checkout moves on", async () => {
+    const { go, root } = project();
+    const commit = commitOf(root);
+    const one = `cd ${root}; echo later >file; ${GIT} commit -qam later; ${PASS}`;
+    const { text } = await go([{ one }, { two: `grep new file; ${PASS}` }]);
+    assert.notEqual(commitOf(root), commit);
+    assert.match(text, new RegExp(`^commit ${commit} passed`, "m"));
+  });
+
+  it("stores nothing, so a second run repeats every part", async () => {
+    const { go, root, place } = project();
+    const files = () => fs.readdirSync(root, { recursive: true }).sort();
+    const before = files();
+    const one = `touch left; echo ran >>${place}/runs; ${PASS}`;
+    for (const runs of ["ran\n", "ran\nran\n"]) {
+      const { text } = await go([{ one }]);
+      assert.equal(fs.readFileSync(join(place, "runs"), "utf8"), runs);
+      assert.deepEqual([files(), fs.existsSync(cloneIn(text))], [before, false]);
     }
   });
 
-  it("does not count a part during which a file was changed and changed back", () => {
-    const { go } = project({ one: "echo b >file; echo a >file" });
-    assert.throws(go, /the checkout changed while one ran/);
-    assert.equal(go({ isReport: true }).code, ExitCode.incomplete);
-  });
-
-  it("counts a change of mod.ts as one of the product", () => {
-    const { go, commit } = project({ one: "true" });
-    go();
-    commit("mod.ts", "b\n");
-    assert.match(go().text, /; 1 ran before the last change of the product/);
-  });
-
-  it("forgets the pass of a part whose repetition did not count", () => {
-    const { go, root } = project({ one: "test ! -e ../mark || { touch core; false; }" });
-    assert.equal(go().code, ExitCode.passed);
-    fs.writeFileSync(join(root, "../mark"), "");
-    assert.throws(() => go({ only: ["one"] }), /the checkout changed/);
-    fs.rmSync(join(root, "core"));
-    const { code, text } = go({ isReport: true });
-    assert.equal(code, ExitCode.incomplete);
-    assert.match(text, /^one +NOT RUN to its end$/m);
-  });
-
-  it("keeps a failure that another check has recorded meanwhile", () => {
-    const fail = `sed -i.old '1s/"hasPassed":true/"hasPassed":false/' ${RESULTS_FILE}`;
-    const { go } = project({ one: "true", two: `${fail} && rm ${RESULTS_FILE}.old` });
-    assert.equal(go().code, ExitCode.failed);
-  });
-
-  it("refuses results that a merge or an edit has spoiled", () => {
-    const { go, root } = project({ one: "true" });
-    go();
-    const line = fs.readFileSync(join(root, RESULTS_FILE), "utf8");
-    const SPOILED = [
-      [line + line, /line 2 of \S+ is a second result of one/],
-      [`<<<<<<< HEAD\n${line}`, /line 1 of \S+ is not a result/],
-      [line.replace("true", '"false"'), /line 1 of \S+ is not a result/],
-    ];
-    for (const [text, refusal] of SPOILED) {
-      fs.writeFileSync(join(root, RESULTS_FILE), text);
-      assert.throws(go, refusal);
-    }
-  });
-
-  it("lets no test be skipped or shortened", () => {
-    process.env.MUTANT_SEEDS = process.env.SEEDS = "1";
-    const { go } = project({ one: 'test "$CI,$MUTANT_SEEDS$SEEDS" = true,' });
-    assert.equal(go().code, ExitCode.passed);
+  it("lets no test be skipped or shortened", async () => {
+    process.env.LEDGER_MINUTES = "1";
+    const one = `test "$CI,$LEDGER_MINUTES" = true,; ${PASS}`;
+    const { code } = await project().go([{ one }]).finally(() => delete process.env.LEDGER_MINUTES);
+    assert.equal(code, ExitCode.passed);
   });
 });

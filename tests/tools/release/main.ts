@@ -1,4 +1,4 @@
-// `deno task release`: builds the files of a release and tries them, or runs every test. It
+// `deno task release`: builds the files of a release and tries them, or checks its commit. It
 // publishes nothing.
 
 import { mkdirSync } from "node:fs";
@@ -7,19 +7,16 @@ import process from "node:process";
 import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
 import { build } from "./build.ts";
-import { check, partsOf } from "./check.ts";
-import { changesOf, commitOf, ExitCode, Refusal, RESULTS_FILE } from "./checkout.ts";
+import { check, STAGES } from "./check.ts";
+import { changesOf, commitOf, ExitCode, Refusal } from "./checkout.ts";
 import { tryAll } from "./trial.ts";
 
 const USAGE = `usage: deno task release [options]
 Builds the npm package and the archives from the last commit. Installs each, and lets it serve.
-  --out FOLDER  where files and logs go; by default .cache/release
-  --check       builds nothing, and runs all tests that have not yet passed for this version.
-                The results go to ${RESULTS_FILE}, which is to be committed
-  --only TEXT   with --check, runs the part of that name, or else those whose name contains the
-                text, even if they have passed; may be repeated
-  --report      with --check, runs nothing and prints the results
-Exit code: 0 everything has run and passed, 1 something failed, 2 refused, 3 something has not run`;
+  --out FOLDER  where the files go; by default .cache/release
+  --check       builds nothing, and tests the last commit in a fresh clone: .ci/run, the upgrade
+                from the last release, the suites of kazoo and go-zookeeper, and 500 seeds
+Exit code: 0 everything has run and passed, 1 something failed, 2 refused, 3 a file was not tried`;
 
 const ROOT = resolve(fileURLToPath(new URL("../../..", import.meta.url)));
 
@@ -27,16 +24,10 @@ function readOptions() {
   const flag = { type: "boolean", default: false } as const;
   try {
     const { values } = parseArgs({
-      options: {
-        out: { type: "string", default: join(ROOT, ".cache/release") },
-        check: flag,
-        only: { type: "string", multiple: true, default: [] as string[] },
-        report: flag,
-        help: flag,
-      },
+      options: { out: { type: "string" }, check: flag, help: flag },
     });
-    if (values.check || (values.only.length === 0 && !values.report)) return values;
-    throw new Error("--only and --report need --check");
+    if (!values.check || values.out === undefined) return values;
+    throw new Error("--check writes no files, so it takes no --out");
   } catch (error) {
     throw new Refusal(`${(error as Error).message}\n${USAGE}`);
   }
@@ -48,12 +39,10 @@ async function main(): Promise<ExitCode> {
     console.log(USAGE);
     return ExitCode.passed;
   }
-  const out = resolve(options.out);
   if (options.check) {
-    const { only, report: isReport } = options;
-    const folder = join(out, "check");
-    return check({ root: ROOT, folder, parts: partsOf(ROOT), only, isReport, print: console.log });
+    return await check({ root: ROOT, stages: STAGES, write: (text) => process.stdout.write(text) });
   }
+  const out = resolve(options.out ?? join(ROOT, ".cache/release"));
   const commit = commitOf(ROOT);
   const folder = join(out, commit.slice(0, 8));
   if (changesOf(ROOT) !== "") console.log("NOT INCLUDED: the changes that are not committed");
@@ -63,9 +52,9 @@ async function main(): Promise<ExitCode> {
 }
 
 try {
-  process.exit(await main());
+  process.exitCode = await main(); // process.exit could cut off the output in a pipe
 } catch (error) {
   if (!(error instanceof Refusal)) throw error;
   console.error(error.message);
-  process.exit(ExitCode.refused);
+  process.exitCode = ExitCode.refused;
 }
