@@ -1,4 +1,4 @@
-// When a certificate is valid. admin/outlook.ts decides by this when it needs care.
+// When a certificate is valid. admin/self_test_report.ts decides by this when it needs care.
 
 /** The times are in ms since 1970. */
 export interface CertificateLife {

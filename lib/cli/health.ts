@@ -2,8 +2,8 @@
 // port, because the AdminServer may be off or belong to another server.
 
 import { existsSync } from "node:fs";
-import { outlookIn } from "../server/admin/outlook.ts";
-import { outlookRequest } from "../server/admin/outlook_request.ts";
+import { selfTestReportIn } from "../server/admin/self_test_report.ts";
+import { selfTestRequest } from "../server/admin/self_test_request.ts";
 import { LIVE, type Probe, readinessOf } from "../server/admin/readiness.ts";
 import type { Silence } from "../server/admin/silence.ts";
 import { addressText, isAnyHost } from "../base/address.ts";
@@ -83,10 +83,10 @@ Exit codes: 0 yes, 1 no, 2 wrong arguments or configuration.`,
     }
     if (options.live) return report(LIVE);
     const told = facts.state === "serving" && facts.isZkpeer
-      ? await askMember(remote, place, outlookRequest(null), options.timeout)
+      ? await askMember(remote, place, selfTestRequest(null), options.timeout)
       : null;
-    const flaws = typeof told === "string" ? outlookIn(told)?.flaws ?? [] : [];
-    return report(readinessOf({ mode, zabState: null, disk: diskObstacle(config, io), flaws }));
+    const failures = typeof told === "string" ? selfTestReportIn(told)?.failures ?? [] : [];
+    return report(readinessOf({ mode, zabState: null, disk: diskObstacle(config, io), failures }));
   },
 });
 

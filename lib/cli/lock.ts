@@ -59,8 +59,8 @@ not free in time; 76 the lock was lost; 126 or 127 the command cannot be started
     if (wait !== null && (wait < 1 || wait > WAIT_MS_MAX)) {
       throw new Refusal("--wait must be 1ms to 24d; --no-wait takes only a free lock");
     }
-    const flaw = validatePath(path);
-    if (flaw !== null) throw new Refusal(`${readable(path)}: ${flaw}`);
+    const problem = validatePath(path);
+    if (problem !== null) throw new Refusal(`${readable(path)}: ${problem}`);
     const target = sessionTarget(options, given);
     const servers = target.members.map(({ client }) => client);
     // Unlike the frame's signal, this one respects nohup.

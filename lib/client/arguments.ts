@@ -102,8 +102,8 @@ export function checkZnodeCall(
   kinds = ONLY_SIGNAL,
 ): void {
   checkCall(call, path, options, kinds);
-  const flaw = validatePath(path);
-  if (flaw !== null) throw new ZkError(ErrorCode.BADARGUMENTS, path, flaw, call);
+  const problem = validatePath(path);
+  if (problem !== null) throw new ZkError(ErrorCode.BADARGUMENTS, path, problem, call);
 }
 
 const encoder = new TextEncoder();

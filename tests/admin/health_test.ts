@@ -13,7 +13,7 @@ import { FlushTimes } from "../../lib/tools/remote/flush_times.ts";
 import { votersText } from "../../lib/tools/remote/identity.ts";
 import { unknownMember } from "../../lib/tools/remote/probe.ts";
 import { QuorumRule } from "../../lib/server/zab/quorums.ts";
-import { outlook } from "../support/fakes/outlooks.ts";
+import { selfTestReport } from "../support/fakes/self_test_reports.ts";
 import { Seeded } from "../support/generate.ts";
 
 const facts = (mode: string, gauges = {}) =>
@@ -60,12 +60,17 @@ const digests = (letters) => ({
   digests: new Map([...letters].flatMap((one, i) => one === " " ? [] : [[128n * BigInt(i), one]])),
 });
 const tested = (kind, code) => ({
-  outlook: { flaws: [], doubts: [], mute: [], [kind]: [{ code, other: null, why: code }] },
+  selfTestReport: {
+    failures: [],
+    doubts: [],
+    mute: [],
+    [kind]: [{ code, other: null, why: code }],
+  },
 });
-const PASSED = { outlook: { flaws: [], doubts: [], mute: [] } };
-const FAILED = tested("flaws", "disk-fails");
+const PASSED = { selfTestReport: { failures: [], doubts: [], mute: [] } };
+const FAILED = tested("failures", "disk-fails");
 const DOUBTED = tested("doubts", "disk-fails");
-const WARNED = tested("flaws", "certificate-ends");
+const WARNED = tested("failures", "certificate-ends");
 
 describe("the health of an ensemble", () => {
   const rows = [
@@ -362,7 +367,7 @@ describe("the stop of a member", () => {
     ["its own failed test", having({ 3: FAILED }), 3n, true, /members 1, 2/],
     [
       "a leader whose successor may be unable to lead",
-      having({ 3: tested("flaws", "port-closed") }, view("LFFFF")),
+      having({ 3: tested("failures", "port-closed") }, view("LFFFF")),
       1n,
       false,
       /member 3: port-closed/,
@@ -418,11 +423,11 @@ describe("members with different lines", () => {
   });
 
   const [OLD, MOVED] = [["a", "b", "c"], ["a", "b", "new"]];
-  const unreached = (kind) => ({ outlook: outlook({ [kind]: ["election 3"] }) });
+  const unreached = (kind) => ({ selfTestReport: selfTestReport({ [kind]: ["election 3"] }) });
   const stoppable = (seen) => [1n, 2n, 3n].filter((sid) => mayStop(seen, sid).isSafe).join("");
 
   it("name an address whose test fails, and let its holders restart, the leader last", () => {
-    const moved = having({ 1: unreached("flaws"), 2: unreached("flaws") });
+    const moved = having({ 1: unreached("failures"), 2: unreached("failures") });
     const seen = listing(moved, [OLD, OLD, MOVED]);
     const { findings } = healthOf(seen);
     assert.deepEqual(findings.map(({ code }) => code), ["addresses-differ"]);
@@ -431,11 +436,11 @@ describe("members with different lines", () => {
       /^member 3 has the address new:2:3, but members 1, 2 .* c:2:3/,
     );
     assert.equal(stoppable(seen), "23");
-    const next = listing(having({ 1: unreached("flaws"), 2: PASSED }), [OLD, MOVED, MOVED]);
+    const next = listing(having({ 1: unreached("failures"), 2: PASSED }), [OLD, MOVED, MOVED]);
     assert.equal(stoppable(next), "13");
-    const besideJava = listing(having({ 1: unreached("flaws") }), [OLD, OLD, MOVED]);
+    const besideJava = listing(having({ 1: unreached("failures") }), [OLD, OLD, MOVED]);
     assert.equal(stoppable(besideJava), "23");
-    const onlyLeader = listing(having({ 1: unreached("flaws"), 2: PASSED }), [OLD, OLD, MOVED]);
+    const onlyLeader = listing(having({ 1: unreached("failures"), 2: PASSED }), [OLD, OLD, MOVED]);
     assert.equal(mayStop(onlyLeader, 1n).isSafe, true, "the address works for the other");
   });
 

@@ -2,17 +2,26 @@
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { flawFindings, notChecked, whyNoSuccession } from "../../lib/server/admin/next_election.ts";
+import {
+  notChecked,
+  selfTestFindings,
+  whyNoSuccession,
+} from "../../lib/server/admin/next_election.ts";
 import { obstacleOf } from "../../lib/server/admin/prospects.ts";
-import { flaw, majorityOf, outlook, seenMember } from "../support/fakes/outlooks.ts";
+import {
+  failure,
+  majorityOf,
+  seenMember,
+  selfTestReport,
+} from "../support/fakes/self_test_reports.ts";
 
 describe("the voters that remain", () => {
   const sids = (digits) => [...digits].map(BigInt);
   const [TWO, FOUR] = [{ of: 3, voters: "12" }, { of: 5, voters: "1234" }];
   const SOUND = { 1: [], 2: [], 3: [], 4: [] };
-  /** A member without a list of flaws does not test itself. Null: they can elect and commit. */
+  /** A member without a list of failures does not test itself. Null: they can elect and commit. */
   const ROWS = [
-    ["none reports a flaw", TWO, SOUND, null],
+    ["none reports a failure", TWO, SOUND, null],
     ["none tests itself", TWO, {}, null],
     ["one has only a warning", TWO, { 1: ["certificate-ends"] }, null],
     ["one cannot reach the member that stops", TWO, { 1: ["election 3"] }, null],
@@ -57,9 +66,11 @@ describe("the voters that remain", () => {
       3: ["certificate-expired 2", "election 2"],
     }, /^member 3: .*port of member 2/],
   ];
-  for (const [when, { of, voters, fit = voters, leader = null, outside }, flaws, why] of ROWS) {
+  for (const [when, { of, voters, fit = voters, leader = null, outside }, failures, why] of ROWS) {
     it(`${why === null ? "can" : "cannot"} go on if ${when}`, () => {
-      const reports = Object.entries(flaws).map(([sid, some]) => [BigInt(sid), some.map(flaw)]);
+      const reports = Object.entries(failures).map((
+        [sid, some],
+      ) => [BigInt(sid), some.map(failure)]);
       const rest = { voters: sids(voters), fit: sids(fit), isQuorum: majorityOf(of) };
       const obstacle = obstacleOf({ ...rest, leader, outside }, new Map(reports));
       assert.match(`${obstacle}`, why ?? /^null$/);
@@ -75,17 +86,17 @@ const view = (...members) => ({
   rule: { holds: majorityOf(3) },
 });
 const JAVA = {};
-const zkpeer = (told) => ({ outlook: outlook(told) });
+const zkpeer = (told) => ({ selfTestReport: selfTestReport(told) });
 const OURS = zkpeer();
 
 describe("the followers of a leader that stops", () => {
   const ROWS = [
-    ["a flaw", [zkpeer({ flaws: ["few-handles"] }), OURS], "unfit", "unfit"],
+    ["a failure", [zkpeer({ failures: ["few-handles"] }), OURS], "unfit", "unfit"],
     ["a doubt", [zkpeer({ doubts: ["few-handles"] }), OURS], "unfit", "fit"],
     ["a zkpeer that is mute", [zkpeer({ mute: [3n] }), OURS], "unfit", "fit"],
     ["a Java member that is mute", [zkpeer({ mute: [3n] }), JAVA], "fit", "fit"],
-    ["a closed port", [JAVA, { outside: [flaw("port-closed")] }], "unfit", "unfit"],
-    ["a warning", [JAVA, { outside: [flaw("certificate-ends")] }], "fit", "fit"],
+    ["a closed port", [JAVA, { outside: [failure("port-closed")] }], "unfit", "unfit"],
+    ["a warning", [JAVA, { outside: [failure("certificate-ends")] }], "fit", "fit"],
   ];
   for (const [what, followers, ...wanted] of ROWS) {
     it(`with ${what} are ${wanted[0]} for a stop, and ${wanted[1]} for the verdict`, () => {
@@ -102,14 +113,14 @@ describe("the followers of a leader that stops", () => {
   });
 });
 
-it("findings name the gravest flaw first, each once, and none about a member that is down", () => {
+it("findings name the gravest failure first, each once, and none of a member that is down", () => {
   const seen = view(
-    zkpeer({ flaws: ["certificate-ends 3", "quorum 2", "election 4"] }),
-    zkpeer({ flaws: ["certificate-ends 3", "disk-fails"] }),
-    { outside: [flaw("port-closed")] },
+    zkpeer({ failures: ["certificate-ends 3", "quorum 2", "election 4"] }),
+    zkpeer({ failures: ["certificate-ends 3", "disk-fails"] }),
+    { outside: [failure("port-closed")] },
     { role: "unreachable" },
   );
-  const findings = flawFindings(seen);
+  const findings = selfTestFindings(seen);
   assert.deepEqual(findings.map(({ members, reason }) => [members.map(({ sid }) => sid), reason]), [
     [[2n], "member 2: disk-fails"],
     [[3n], "member 3: port-closed"],

@@ -51,16 +51,16 @@ export function logOf(txns): Uint8Array {
   return disk.get(log.path);
 }
 
-function withDigests(txns, flaw, from) {
+function withDigests(txns, damage, from) {
   return txns.map(({ header, body, digest }) => {
-    if (flaw === "other" && header.zxid >= zxidOf(from)) digest = { ...digest, treeDigest: 1n };
-    return makeTxn(header, body, flaw === "old" ? null : digest);
+    if (damage === "other" && header.zxid >= zxidOf(from)) digest = { ...digest, treeDigest: 1n };
+    return makeTxn(header, body, damage === "old" ? null : digest);
   });
 }
 
-function snapshotOf(n, flaw): Uint8Array {
-  const [disk, tree, hasEnd] = [newDisk(), treeAt(n), flaw !== "old"];
-  if (flaw === "other") tree.apply(txnOf(createPart("/other"), { zxid: tree.lastZxid }), false);
+function snapshotOf(n, damage): Uint8Array {
+  const [disk, tree, hasEnd] = [newDisk(), treeAt(n), damage !== "old"];
+  if (damage === "other") tree.apply(txnOf(createPart("/other"), { zxid: tree.lastZxid }), false);
   SnapshotWriter.writeNow(disk, "/", tree, { digest: hasEnd, lastZxid: hasEnd });
   return disk.get(`/snapshot.${hexOf(tree.lastZxid)}`);
 }
@@ -82,14 +82,14 @@ export function saved(lines: string | string[]) {
       else if (value === "none") delete covers[key];
       else if (value) covers[key] = key === "toZxid" ? hex(zxidOf(value)) : Number(value);
       if (value) continue;
-      const [, isSnapshot, first, last = first, ending = "", flaw, at, time] = FILE.exec(word);
+      const [, isSnapshot, first, last = first, ending = "", damage, at, time] = FILE.exec(word);
       const name = `${isSnapshot ? "snapshot" : "log"}.${hexOf(zxidOf(first))}${ending}`;
       const data = isSnapshot
-        ? snapshotOf(last, flaw)
-        : logOf(withDigests(txnsOf(first, last), flaw, at));
-      if (flaw === "bad") data[at ? logOf(txnsOf(first, at)).length - 2 : 10] ^= 1;
+        ? snapshotOf(last, damage)
+        : logOf(withDigests(txnsOf(first, last), damage, at));
+      if (damage === "bad") data[at ? logOf(txnsOf(first, at)).length - 2 : 10] ^= 1;
       const path = `${dir}/version-2/${name}`;
-      disk.put(path, data.slice(0, { cut: -3, empty: LOG_HEADER_SIZE }[flaw]));
+      disk.put(path, data.slice(0, { cut: -3, empty: LOG_HEADER_SIZE }[damage]));
       words.set(path, word);
       if (time) covers.snapshots[name] = Number(time);
     }

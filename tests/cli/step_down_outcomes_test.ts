@@ -5,10 +5,10 @@ import assert from "node:assert/strict";
 import { once } from "node:events";
 import { createServer } from "node:net";
 import { describe, it } from "node:test";
-import { outlookLine } from "../../lib/server/admin/outlook.ts";
+import { selfTestLine } from "../../lib/server/admin/self_test_report.ts";
 import { adminAnswer, httpAnswer, srvrAnswer } from "../support/fakes/answers.ts";
 import { fakeIo, runHere } from "../support/fakes/io.ts";
-import { outlook } from "../support/fakes/outlooks.ts";
+import { selfTestReport } from "../support/fakes/self_test_reports.ts";
 
 const NOT_SERVING = "This ZooKeeper instance is not currently serving requests\n";
 const MODES = { L: "leader", J: "leader", F: "follower", H: "follower", S: "standalone" };
@@ -37,8 +37,8 @@ async function stepDown(before, args, { after = before, answer = { error: null }
     }
     if (!request.startsWith("srvr")) return "\n";
     if (letter === "J") return srvrAnswer("leader", "3.9.5-abc");
-    const flaws = letter === "H" ? ["few-handles"] : [];
-    return srvrAnswer(MODES[letter]) + outlookLine(outlook({ flaws }));
+    const failures = letter === "H" ? ["few-handles"] : [];
+    return srvrAnswer(MODES[letter]) + selfTestLine(selfTestReport({ failures }));
   };
   const listen = async (answer) => {
     const server = createServer((socket) =>

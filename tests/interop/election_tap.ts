@@ -2,7 +2,7 @@
 // each member sends to which. It uses the members' own decoder, and also keeps what that cannot
 // read.
 
-import { outlookIn } from "../../lib/server/admin/outlook.ts";
+import { selfTestReportIn } from "../../lib/server/admin/self_test_report.ts";
 import { isFault } from "../../lib/base/errors.ts";
 import type { Notification } from "../../lib/codec/records/election.ts";
 import {
@@ -68,7 +68,7 @@ export class ElectionTaps {
     try {
       for (let payload = frames.next(); payload !== null; payload = frames.next()) {
         const { form, notification } = readNotification(payload);
-        if (outlookIn(notification.config ?? "") !== null) continue; // the answer to a test
+        if (selfTestReportIn(notification.config ?? "") !== null) continue; // the answer to a test
         this.notifications.push({ from, to, form, notification, size: payload.length });
       }
     } catch (fault) {

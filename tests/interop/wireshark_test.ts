@@ -102,8 +102,8 @@ function assertAgrees(capture, ...words) {
   // Each recording has a getData without its last field, to show what the server answers.
   const isCutOnPurpose = (one) =>
     one.type === "getData" && one.path === "/a" && one.length === "14";
-  const flawed = shown.filter((one) => "malformed" in one || "continuation" in one);
-  assert.deepEqual(flawed, shown.filter(isCutOnPurpose));
+  const broken = shown.filter((one) => "malformed" in one || "continuation" in one);
+  assert.deepEqual(broken, shown.filter(isCutOnPurpose));
   const streams = new Map(shown.map(({ ports }) => [ports, []]));
   for (const one of shown) streams.get(one.ports).push(one);
   // Wireshark has dissectors of its own for TLS and HTTP.
@@ -133,7 +133,7 @@ const getData = (xid, path) => framed(b32(xid), b32(OpCode.getData), framed(text
 const noNode = (xid) => framed(b32(xid), b32(1), b32(7), b32(-101));
 const titles = (messages) =>
   messages.map((one) =>
-    ["malformed", "continuation"].find((flaw) => flaw in one) ??
+    ["malformed", "continuation"].find((key) => key in one) ??
       `${one.kind} ${one.path ?? one.type}`
   );
 

@@ -4,7 +4,7 @@
 import assert from "node:assert/strict";
 import { it } from "node:test";
 import { servingFacts } from "../../lib/server/admin/facts.ts";
-import { outlookIn, outlookLine } from "../../lib/server/admin/outlook.ts";
+import { selfTestLine, selfTestReportIn } from "../../lib/server/admin/self_test_report.ts";
 import { statusOf } from "../../lib/server/admin/status.ts";
 import { LateLoop } from "../../lib/server/peer/operators/late_loop.ts";
 import { unknownMember } from "../../lib/tools/remote/probe.ts";
@@ -39,9 +39,14 @@ class Machine {
 
   get status() {
     const lateness = this.loop.lateness ?? undefined;
-    const outlook = outlookIn(outlookLine({ flaws: [], doubts: [], mute: [], lateness }));
+    const selfTestReport = selfTestReportIn(
+      selfTestLine({ failures: [], doubts: [], mute: [], lateness }),
+    );
     const facts = servingFacts("3.9.5-zkpeer", { mode: "standalone", lastZxid: 1n }, new Map());
-    return statusOf({ members: [{ ...unknownMember(1n, "h:1", facts), outlook }], rule: null }, 0);
+    return statusOf({
+      members: [{ ...unknownMember(1n, "h:1", facts), selfTestReport }],
+      rule: null,
+    }, 0);
   }
 }
 

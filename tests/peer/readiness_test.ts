@@ -95,8 +95,8 @@ it("a member whose file system turns read-only is not ready at once", () => {
 });
 
 it("a member whose files are missing is not ready, unless its disk is full", () => {
-  const flaws = [{ code: "files-missing", other: null, why: "gone" }];
-  const lineWith = (disk) => readinessOf({ mode: "follower", zabState: null, disk, flaws }).line;
+  const failures = [{ code: "files-missing", other: null, why: "gone" }];
+  const lineWith = (disk) => readinessOf({ mode: "follower", zabState: null, disk, failures }).line;
   assert.equal(lineWith(null), "not ready: the server would lose data in a restart: gone\n");
   assert.match(lineWith("full"), /^ready: [^]*warning: gone/);
 });

@@ -54,7 +54,7 @@ for (const [row, [name, accident]] of Object.entries({ ...ACCIDENTS, ...OF_MEMBE
       if (s.dice.oneIn(3)) await s.sleep(12_000);
       else await s.whileWriting(() => s.sleep(12_000));
       assert.deepEqual([s.count(FILES_GONE), s.count(FILES_WRITTEN)], [1, 1]);
-      assert.deepEqual(peer.selfTest.outlook.flaws, []);
+      assert.deepEqual(peer.selfTest.report.failures, []);
       assert.equal(peer.server, server, "it has served all the time");
       assert.deepEqual(s.logs().filter((path) => broken.includes(path)), [], "logs with a hole");
       await s.write(s.dice.pick([0, 3]));
@@ -85,7 +85,7 @@ it("a server leaves a restored snapshot alone, until somebody moves it away", ()
     s.remove([...s.logs(), ...s.snapshots().filter((path) => path !== restored)]);
     await s.whileStuck(30_000);
     assert.deepEqual([s.count(FILES_NOT_WRITTEN), s.snapshots()], [1, [restored]]);
-    const [{ code, why }] = s.subject.peer.selfTest.outlook.flaws;
+    const [{ code, why }] = s.subject.peer.selfTest.report.failures;
     assert.equal(code, "files-missing");
     assert.match(why, /data that this server did not write$/);
     s.remove([restored]);
@@ -167,10 +167,10 @@ for (
       s.subject.health = health(s);
       await s.whileStuck(15_000);
       assert.deepEqual([s.count(FILES_GONE), s.count(FILES_NOT_WRITTEN)], [1, 1]);
-      const flaw = s.subject.peer.selfTest.outlook.flaws.find(({ code }) =>
+      const failure = s.subject.peer.selfTest.report.failures.find(({ code }) =>
         code === "files-missing"
       );
-      assert.match(flaw.why, /^[^/]*cannot write them anew[^/]*$/);
+      assert.match(failure.why, /^[^/]*cannot write them anew[^/]*$/);
       if (s.role !== "standalone") {
         const { verdict, findings } = await s.health();
         assert.deepEqual([verdict, findings[0].code], ["degraded", "files-missing"]);
@@ -181,7 +181,7 @@ for (
       }
       s.subject.health = GOOD_DISK;
       await s.sleep(12_000);
-      assert.deepEqual(s.subject.peer.selfTest.outlook.flaws, []);
+      assert.deepEqual(s.subject.peer.selfTest.report.failures, []);
       await s.write(3);
       await s.assertSurvivesCrash();
     }));

@@ -3,10 +3,10 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { Routine } from "../../lib/server/peer/self_test/routine.ts";
-import { flaw } from "../support/fakes/outlooks.ts";
+import { failure } from "../support/fakes/self_test_reports.ts";
 import { FakeTime } from "../support/fakes/time.ts";
 
-const FLAW = flaw("disk-fails");
+const FAILURE = failure("disk-fails");
 
 /** A number among the events is a pause in ms. "begins" waits for the next run. */
 function play(events) {
@@ -14,7 +14,7 @@ function play(events) {
   const seen = { begins: [], failures: [], closed: 0 };
   let end = null;
   const routine = new Routine(time.newClock(), {
-    about: { code: FLAW.code, other: null },
+    about: { code: FAILURE.code, other: null },
     run(done, failures) {
       seen.begins.push(time.now);
       seen.failures.push(failures);
@@ -24,9 +24,9 @@ function play(events) {
   });
   const actions = {
     begins: () => time.until(() => end !== null),
-    passes: () => end({ flaw: null }),
-    fails: () => end({ flaw: FLAW }),
-    rests: () => end({ flaw: null, restMs: 60_000 }),
+    passes: () => end({ failure: null }),
+    fails: () => end({ failure: FAILURE }),
+    rests: () => end({ failure: null, restMs: 60_000 }),
     outdate: () => routine.outdate(),
     renew: () => routine.renew(time.now),
     "renew if old": () => routine.renew(time.now - 30_000),
@@ -36,7 +36,7 @@ function play(events) {
     if (/^\d/.test(event)) time.pass(Number(event));
     else actions[event]();
   }
-  return { ...seen, flaw: routine.flaw, doubt: routine.doubt };
+  return { ...seen, failure: routine.failure, doubt: routine.doubt };
 }
 
 const [PASS, FAIL] = ["begins, passes", "begins, fails"];
@@ -44,23 +44,27 @@ const THREE_FAIL = `${FAIL}, ${FAIL}, ${FAIL}`;
 const OVERTAKEN = "begins, 5, outdate";
 
 describe("a self-test reports", () => {
-  const OPEN = { ...FLAW, why: "a test has not ended yet" };
+  const OPEN = { ...FAILURE, why: "a test has not ended yet" };
   const RESULTS = {
     nothing: [null, null],
-    "a doubt": [null, FLAW],
-    "a flaw": [FLAW, null],
+    "a doubt": [null, FAILURE],
+    "a failure": [FAILURE, null],
     "an open question": [null, OPEN],
-    "a flaw and an open question": [FLAW, OPEN],
+    "a failure and an open question": [FAILURE, OPEN],
   };
   const ROWS = [
     ["nothing", "before its first run", ""],
     ["nothing", "during a run that nobody waits for", "begins"],
     ["a doubt", "after one failure", FAIL],
     ["a doubt", "after two failures", `${FAIL}, ${FAIL}`],
-    ["a flaw", "after three failures", THREE_FAIL],
+    ["a failure", "after three failures", THREE_FAIL],
     ["a doubt", "after three failures that are not in a row", `${FAIL}, ${FAIL}, ${PASS}, ${FAIL}`],
     ["nothing", "as soon as a run passes again", `${THREE_FAIL}, ${PASS}`],
-    ["a flaw and an open question", "while a flaw is tested again", `${THREE_FAIL}, 5, renew`],
+    [
+      "a failure and an open question",
+      "while a failure is tested again",
+      `${THREE_FAIL}, 5, renew`,
+    ],
     ["an open question", "when asked before its first run", "renew if old"],
     ["nothing", "when asked, if its result is 30 s old", "begins, rests, 30000, renew if old"],
     [
@@ -97,8 +101,8 @@ describe("a self-test reports", () => {
   ];
   for (const [result, when, events] of ROWS) {
     it(`${result} ${when}`, () => {
-      const { flaw, doubt } = play(events);
-      assert.deepEqual([flaw, doubt], RESULTS[result]);
+      const { failure, doubt } = play(events);
+      assert.deepEqual([failure, doubt], RESULTS[result]);
     });
   }
 });

@@ -1,5 +1,5 @@
-// What a server's outlook says about its disk, handles and certificates, and when a leader may leave
-// its place to the others (status.md, "Self-tests"; disks.md, "A disk that hangs").
+// What a server's self-test report says about its disk, handles and certificates, and when a leader
+// may leave its place to the others (status.md, "Self-tests"; disks.md, "A disk that hangs").
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
@@ -7,7 +7,7 @@ import { Fault } from "../../lib/base/errors.ts";
 import { Routine } from "../../lib/server/peer/self_test/routine.ts";
 import { SelfTest } from "../../lib/server/peer/self_test/self_test.ts";
 import { whyStay } from "../../lib/server/peer/self_test/stepping_down.ts";
-import { flaw, majorityOf, outlook } from "../support/fakes/outlooks.ts";
+import { failure, majorityOf, selfTestReport } from "../support/fakes/self_test_reports.ts";
 import { FakeTime } from "../support/fakes/time.ts";
 
 /** `faults` has, by folder, the fault of its renames or "hangs". */
@@ -28,7 +28,7 @@ function server({ syncMs = 4000, logs = "/logs", faults = {}, ...ports } = {}) {
   const store = { dirs: { snapshots: "/data", logs }, flushBegan: null, isOverrun: false };
   const note = (level, _area, _text, { code }) => notes.push(`${level} ${code}`);
   const tests = new SelfTest({ disk, note, newClock: time.newClock, ...ports }, store, syncMs);
-  const codes = () => [tests.outlook.flaws, tests.outlook.doubts].map((some) => some.map(codeOf));
+  const codes = () => [tests.report.failures, tests.report.doubts].map((some) => some.map(codeOf));
   return { time, tests, store, files, tested, notes, codes };
 }
 
@@ -42,7 +42,7 @@ const certificates = (more) => ({
   },
 });
 
-describe("the outlook of a server", () => {
+describe("the self-test report of a server", () => {
   const full = new Fault("DISK_FULL", "no space in /logs");
   const ended = { use: "members", lives: [{ beginsAt: 0, endsAt: 1, isIssuer: false }] };
   const ROWS = [
@@ -63,7 +63,7 @@ describe("the outlook of a server", () => {
     ["its certificate has expired", certificates({ ends: () => [ended] }), "certificate-expired"],
   ];
   for (const [when, options, code] of ROWS) {
-    it(`has ${code ?? "no flaw"} if ${when}, and the log tells it once`, () => {
+    it(`has ${code ?? "no failure"} if ${when}, and the log tells it once`, () => {
       const { time, tests, codes, notes } = server(options);
       tests.renew(0);
       time.pass(60_000);
@@ -76,7 +76,7 @@ describe("the outlook of a server", () => {
     const faults = { "/logs": full };
     const { time, tests, codes, notes, files } = server({ faults });
     time.pass(12_200);
-    assert.match(tests.outlook.flaws[0].why, /^[^/]* in dataLogDir: no space in dataLogDir$/);
+    assert.match(tests.report.failures[0].why, /^[^/]* in dataLogDir: no space in dataLogDir$/);
     assert.equal(files.size, 0);
     delete faults["/logs"];
     time.pass(1000);
@@ -109,22 +109,22 @@ describe("the outlook of a server", () => {
 });
 
 describe("a flush of the log", () => {
-  const [NONE, DOUBT, FLAW] = [[[], []], [[], ["disk-hangs"]], [["disk-hangs"], []]];
+  const [NONE, DOUBT, FAILURE] = [[[], []], [[], ["disk-hangs"]], [["disk-hangs"], []]];
   /** The first look at it comes after 500 ms. */
   const ROWS = [
     [4000, 500, NONE],
     [4000, 1000, DOUBT],
     [4000, 4000, DOUBT],
-    [4000, 4500, FLAW],
+    [4000, 4500, FAILURE],
     [100, 2000, DOUBT],
-    [100, 2500, FLAW],
-    [4000, 30_000, FLAW],
-    [4000, 30_500, FLAW, "makes a leader step down"],
+    [100, 2500, FAILURE],
+    [4000, 30_000, FAILURE],
+    [4000, 30_500, FAILURE, "makes a leader step down"],
     [40_000, 40_000, DOUBT],
   ];
   for (const [syncMs, ms, wanted, step] of ROWS) {
     const claim = step ??
-      `is ${wanted === FLAW ? "a flaw" : wanted === DOUBT ? "a doubt" : "fine"}`;
+      `is ${wanted === FAILURE ? "a failure" : wanted === DOUBT ? "a doubt" : "fine"}`;
     it(`${claim} after ${ms} ms, with a syncLimit of ${syncMs} ms`, () => {
       const { time, tests, store, codes } = server({ syncMs });
       store.flushBegan = 0;
@@ -150,27 +150,27 @@ describe("a flush of the log", () => {
   it("hangs at once if too many txns wait for it", () => {
     const { tests, store, codes } = server();
     store.isOverrun = true;
-    assert.deepEqual(codes(), FLAW);
-    assert.match(tests.outlook.flaws[0].why, /too many txns/);
+    assert.deepEqual(codes(), FAILURE);
+    assert.match(tests.report.failures[0].why, /too many txns/);
   });
 });
 
-/** Member 1 of three. `ways` has the flaw of the way to a voter, `told` what that voter tells. */
+/** Member 1 of three. `ways` has the failure of the way to a voter, `told` its report. */
 function member({ ways = {}, told = {}, port = null } = {}) {
   const made = server();
   const [sids, runs, consulted] = [new Set([2n, 3n]), [], []];
   const test = (about, found) => ({
     about,
-    run: (done) => (runs.push(about.other), done({ flaw: found })),
+    run: (done) => (runs.push(about.other), done({ failure: found })),
   });
   made.tests.include({
-    portTest: test(flaw("port-closed"), port),
+    portTest: test(failure("port-closed"), port),
     otherVoters: () => sids,
     newTests: (sid, newClock) => ({
-      routines: [new Routine(newClock(), test(flaw(`election ${sid}`), ways[sid] ?? null))],
-      outlook: told[sid] ?? null,
+      routines: [new Routine(newClock(), test(failure(`election ${sid}`), ways[sid] ?? null))],
+      report: told[sid] ?? null,
       isMute: told[sid] === undefined,
-      certificateFlaw: () => null,
+      certificateFailure: () => null,
       consult: (since) => consulted.push(since),
     }),
     tested() {},
@@ -181,14 +181,18 @@ function member({ ways = {}, told = {}, port = null } = {}) {
 
 describe("a member", () => {
   it("reports its own ports, the ways to the others, and who is mute", () => {
-    const ways = { 2: flaw("election 2"), 3: flaw("election 3") };
-    const { tests, notes } = member({ ways, told: { 2: outlook() }, port: flaw("port-closed") });
-    const flaws = ["port-closed", "election 2", "election 3"];
-    assert.deepEqual([tests.outlook, notes.length], [outlook({ flaws, mute: [3n] }), 3]);
+    const ways = { 2: failure("election 2"), 3: failure("election 3") };
+    const { tests, notes } = member({
+      ways,
+      told: { 2: selfTestReport() },
+      port: failure("port-closed"),
+    });
+    const failures = ["port-closed", "election 2", "election 3"];
+    assert.deepEqual([tests.report, notes.length], [selfTestReport({ failures, mute: [3n] }), 3]);
   });
 
   it("tests a voter that was added, and no more one that was removed", () => {
-    const { time, tests, sids, runs, codes } = member({ ways: { 3: flaw("election 3") } });
+    const { time, tests, sids, runs, codes } = member({ ways: { 3: failure("election 3") } });
     sids.delete(3n);
     sids.add(4n);
     runs.length = 0;
@@ -202,10 +206,21 @@ describe("a member", () => {
 describe("a leader", () => {
   const followers = (...sids) => ({ sids, isQuorum: majorityOf(3) });
   const ROWS = [
-    ["may leave if its followers have passed their tests", { 2: outlook(), 3: outlook() }, /^null/],
+    ["may leave if its followers have passed their tests", {
+      2: selfTestReport(),
+      3: selfTestReport(),
+    }, /^null/],
     ["may leave if its followers are Java servers", {}, /^null/],
-    ["stays for a follower's flaw", { 2: outlook({ flaws: ["few-handles"] }) }, /2: few-handles/],
-    ["stays for a follower's doubt", { 3: outlook({ doubts: ["election 2"] }) }, /3: .* member 2/],
+    [
+      "stays for a follower's failure",
+      { 2: selfTestReport({ failures: ["few-handles"] }) },
+      /2: few-handles/,
+    ],
+    [
+      "stays for a follower's doubt",
+      { 3: selfTestReport({ doubts: ["election 2"] }) },
+      /3: .* member 2/,
+    ],
   ];
   for (const [claim, told, why] of ROWS) {
     it(claim, () => {
@@ -218,7 +233,7 @@ describe("a leader", () => {
   }
 
   it("stays if it cannot reach a Java follower, because the other may not either", () => {
-    const { time, tests } = member({ ways: { 2: flaw("election 2") } });
+    const { time, tests } = member({ ways: { 2: failure("election 2") } });
     whyStay(1n, followers(2n, 3n), tests);
     time.pass(1000);
     assert.match(whyStay(1n, followers(2n, 3n), tests), /member 1: .* port of member 2/);

@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { outlookLine } from "../../lib/server/admin/outlook.ts";
+import { selfTestLine } from "../../lib/server/admin/self_test_report.ts";
 import { Fault } from "../../lib/base/errors.ts";
 import { Output } from "../../lib/codec/bytes/output.ts";
 import { VoterTests } from "../../lib/server/peer/self_test/voter.ts";
@@ -12,14 +12,14 @@ import {
   writeInitialMessage,
 } from "../../lib/codec/wire/election.ts";
 import { DROPPED, fakeNetwork, REFUSED } from "../support/fakes/network.ts";
-import { outlook } from "../support/fakes/outlooks.ts";
+import { selfTestReport } from "../support/fakes/self_test_reports.ts";
 import { FakeTime } from "../support/fakes/time.ts";
 
 const [ELECTION, QUORUM] = [3888, 2888];
 const MINUTE = 60_000;
 
 /** The text of a notification begins at byte 48. */
-const tells = (told) => () => `${"x".repeat(48)}${outlookLine(outlook(told))}`;
+const tells = (told) => () => `${"x".repeat(48)}${selfTestLine(selfTestReport(told))}`;
 const expired = (side) =>
   Object.assign(side, { certificateLives: [{ beginsAt: 0, endsAt: 1, isIssuer: false }] });
 const ZKPEER = tells();
@@ -34,7 +34,7 @@ function voter(election, quorum = REFUSED, hosts = ["a"], connectTimeoutMs = 500
   const place = { election: at(ELECTION), quorum: at(QUORUM), connectTimeoutMs };
   const tests = new VoterTests(2n, { network, sasl: null, newClock: time.newClock }, place);
   const dials = (port = ELECTION) => network.dials.filter(({ to }) => to.port === port);
-  const flaws = () => tests.routines.flatMap(({ flaw }) => flaw ?? []);
+  const failures = () => tests.routines.flatMap(({ failure }) => failure ?? []);
   /** Plays events: a pause in ms, a new behaviour of the election port, "looks" or "consult". */
   const play = (...events) => {
     for (const event of events) {
@@ -44,7 +44,7 @@ function voter(election, quorum = REFUSED, hosts = ["a"], connectTimeoutMs = 500
       else sides[ELECTION] = event;
     }
   };
-  return { time, tests, dials, flaws, play };
+  return { time, tests, dials, failures, play };
 }
 
 describe("the election port of a voter", () => {
@@ -63,11 +63,11 @@ describe("the election port of a voter", () => {
   ];
   for (const [when, events, why] of ROWS) {
     it(`${why === null ? "passes" : "fails"} if ${when}`, () => {
-      const { flaws, play, tests } = voter(REFUSED);
+      const { failures, play, tests } = voter(REFUSED);
       play(...events, MINUTE);
-      const found = flaws().map(({ code, other }) => [code, other]);
+      const found = failures().map(({ code, other }) => [code, other]);
       assert.deepEqual(found, why === null ? [] : [["election-port-unreachable", 2n]]);
-      if (why !== null) assert.match(flaws()[0].why, why);
+      if (why !== null) assert.match(failures()[0].why, why);
       assert.equal(tests.isMute, events.includes(JAVA));
     });
   }
@@ -122,25 +122,28 @@ describe("the quorum port of a voter", () => {
   ];
   for (const [when, side, fails] of ROWS) {
     it(`${fails ? "fails" : "passes"} if ${when}`, () => {
-      const { flaws, play, dials } = voter(ZKPEER, side);
+      const { failures, play, dials } = voter(ZKPEER, side);
       play(MINUTE);
-      assert.deepEqual(flaws().map(({ code }) => code), fails ? ["quorum-port-unreachable"] : []);
+      assert.deepEqual(
+        failures().map(({ code }) => code),
+        fails ? ["quorum-port-unreachable"] : [],
+      );
       if (typeof side === "function") assert.equal(dials(QUORUM)[0].link.state, "destroyed");
     });
   }
 
   it("fails beside the election port if the whole voter is out of reach", () => {
-    const { flaws, play } = voter(DROPPED, DROPPED);
+    const { failures, play } = voter(DROPPED, DROPPED);
     play(MINUTE);
-    assert.equal(flaws().length, 2);
+    assert.equal(failures().length, 2);
   });
 });
 
 it("one good address of a voter is enough, and a voter without any is not tested", () => {
   for (const [hosts, count] of [[["dead", "a"], 0], [["a", "dead"], 0], [[], 0], [["dead"], 2]]) {
-    const { flaws, play } = voter(ZKPEER, REFUSED, hosts);
+    const { failures, play } = voter(ZKPEER, REFUSED, hosts);
     play(MINUTE);
-    assert.equal(flaws().length, count, `${hosts}`);
+    assert.equal(failures().length, count, `${hosts}`);
   }
 });
 
@@ -148,8 +151,8 @@ it("an expired certificate is reported only for a voter that does not test itsel
   const reported = (...events) => {
     const { play, tests, time } = voter(REFUSED);
     play(...events);
-    const flaw = tests.certificateFlaw(time.newClock().now());
-    return flaw && `${flaw.code} ${flaw.other}`;
+    const failure = tests.certificateFailure(time.newClock().now());
+    return failure && `${failure.code} ${failure.other}`;
   };
   assert.equal(reported(expired(() => ""), MINUTE), "certificate-expired 2");
   assert.equal(reported(expired(tells()), MINUTE), null);

@@ -9,7 +9,7 @@ import { parseMembership } from "../../lib/server/config/dynamic_config.ts";
 import { withOutside } from "../../lib/tools/remote/outside.ts";
 import { SimRandom } from "../../lib/sim/world.ts";
 import { DROPPED, fakeNetwork, REFUSED } from "../support/fakes/network.ts";
-import { outlook, seenMember } from "../support/fakes/outlooks.ts";
+import { seenMember, selfTestReport } from "../support/fakes/self_test_reports.ts";
 import { FakeTime } from "../support/fakes/time.ts";
 import { issue } from "../support/pki/certificates.ts";
 
@@ -49,7 +49,7 @@ async function check(letters, sides = {}, { ownHost = null, membersUseTls, anyHo
   const rows = [...letters].map((letter, i) =>
     seenMember(i + 1, ROLES[letter], {
       probe: { place: { client: { host: `client${i + 1}` } } },
-      outlook: letter === "Z" ? outlook() : null,
+      selfTestReport: letter === "Z" ? selfTestReport() : null,
     })
   );
   const { newClock } = time;

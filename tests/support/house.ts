@@ -146,7 +146,7 @@ const FILTER_OF_DECODE = /^lib\/tools\/capture\/output\/(criteria|filter_options
 const PACKAGES: readonly [specifier: RegExp, allowed: RegExp, where: string][] = [
   [
     /^zod\/mini$/,
-    /^lib\/(base\/text|server\/(config|peer\/operators)|tools\/(backup|console|conform)|cli)\/|^lib\/server\/admin\/(outlook|lost_history|usage_page)/,
+    /^lib\/(base\/text|server\/(config|peer\/operators)|tools\/(backup|console|conform)|cli)\/|^lib\/server\/admin\/(self_test_report|lost_history|usage_page)/,
     "the readers of settings and of JSON",
   ],
   [/^@std\/(bytes|cli)(\/[\w-]+)?$/, /^lib\/|^jute\/|^tests\/|^bench\/|^mod\.ts$/, "lib"],

@@ -27,7 +27,7 @@ export const AREAS: readonly (readonly [sources: string[], tests: string[]])[] =
   [["std/"], ["codec/"]],
   // The server
   [["server/admin/health.ts"], ["sim/verdict", "cli/status"]],
-  [["server/admin/outlook.ts"], ["peer/late_loop"]],
+  [["server/admin/self_test_report.ts"], ["peer/late_loop"]],
   [["server/admin/silence.ts", "server/admin/unknowns.ts"], ["remote/silence_test"]],
   [["server/admin/usage_page.ts"], ["cli/top"]],
   [["server/auth/"], ["requests/sasl"]],
@@ -79,7 +79,7 @@ export const AREAS: readonly (readonly [sources: string[], tests: string[]])[] =
   ],
   [["tools/backup/"], ["backup/", "cli/restore", "undo/deletions", "cli/backup", "cli/histories"]],
   [["tools/feed/"], ["backup/simulated"]],
-  [["tools/remote/outlooks.ts", "tools/remote/outside.ts"], ["sim/verdict"]],
+  [["tools/remote/self_test_reports.ts", "tools/remote/outside.ts"], ["sim/verdict"]],
   [
     ["cli/step_down.ts", "tools/remote/step_down.ts", "tools/remote/admin_login.ts"],
     ["remote/step_down", "cli/step_down"],

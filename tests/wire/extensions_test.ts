@@ -9,10 +9,10 @@ import { lostHistoriesIn, lostLine } from "../../lib/server/admin/lost_history.t
 import {
   adminPortIn,
   adminPortLine,
-  outlookIn,
-  outlookLine,
-} from "../../lib/server/admin/outlook.ts";
-import { outlookRequest } from "../../lib/server/admin/outlook_request.ts";
+  selfTestLine,
+  selfTestReportIn,
+} from "../../lib/server/admin/self_test_report.ts";
+import { selfTestRequest } from "../../lib/server/admin/self_test_request.ts";
 import { processLine, processReportIn } from "../../lib/server/admin/process_report.ts";
 import { treeLine, treeReportIn } from "../../lib/server/admin/tree_report.ts";
 import { Input } from "../../lib/codec/bytes/input.ts";
@@ -224,10 +224,12 @@ const pingReply = (isDiskLow, isMemoryLow) => () =>
 
 // ---- the rows ---------------------------------------------------------------------------------------
 
-const FINE = { flaws: [], doubts: [], mute: [] };
-const outlooks = (...parts) =>
-  means(outlookIn, outlookLine, ...parts.map((part) => ({ ...FINE, ...part })));
-const flaws = (...codes) => ({ flaws: codes.map((code) => ({ code, other: null, why: "" })) });
+const FINE = { failures: [], doubts: [], mute: [] };
+const reports = (...parts) =>
+  means(selfTestReportIn, selfTestLine, ...parts.map((part) => ({ ...FINE, ...part })));
+const failures = (...codes) => ({
+  failures: codes.map((code) => ({ code, other: null, why: "" })),
+});
 const late = (isLasting, cause) => ({ lateness: { isLasting, cause, why: "it runs late" } });
 
 const PROCESS = {
@@ -254,7 +256,7 @@ const CHECKS = {
     assert.ok(withoutNumbers(stage.ask(CLIENT_PORT, "mntr")).includes(withoutNumbers(sample)));
     assert.equal(readFacts(stage.ask(CLIENT_PORT, "srvr"), sample).version, "1.2.0");
   },
-  "outlook request"(samples) {
+  "self-test request"(samples) {
     const read = (sample) => {
       const frames = new FrameSplitter(1000, "client port");
       frames.queue.push(fromHex(sample));
@@ -262,26 +264,26 @@ const CHECKS = {
     };
     assert.deepEqual(samples.map(read), [-1n, 1000n].map((mask) => ({ word: "srvr", mask })));
     const requests = samples.map((sample) => bytesAsText(fromHex(sample)));
-    assert.deepEqual([outlookRequest(null), outlookRequest(1000)], requests);
+    assert.deepEqual([selfTestRequest(null), selfTestRequest(1000)], requests);
     assert.deepEqual(
       labelsOf(new Stage().ask(CLIENT_PORT, requests[0])).slice(0, 5),
       ["Outlook", "Admin port", "Process", "Tree", "Zookeeper version"],
     );
   },
-  "outlook": outlooks(
+  "self-test report": reports(
     {
-      flaws: [{ code: "disk-fails", other: null, why: "a write has failed" }],
+      failures: [{ code: "disk-fails", other: null, why: "a write has failed" }],
       doubts: [{ code: "election-port-unreachable", other: 2n, why: "no answer" }],
       mute: [3n],
     },
-    flaws(
+    failures(
       ...["disk-hangs", "disk-unwritable", "few-handles", "port-closed", "certificate-expired"],
       ...["quorum-port-unreachable", "certificate-ends", "certificate-not-loaded"],
     ),
   ),
-  "unfit certificate": outlooks(flaws("certificate-unfit")),
-  "missing files": outlooks(flaws("files-missing")),
-  "lateness": outlooks(late(true, "throttled"), late(true, "busy"), late(false, "held-up")),
+  "unfit certificate": reports(failures("certificate-unfit")),
+  "missing files": reports(failures("files-missing")),
+  "lateness": reports(late(true, "throttled"), late(true, "busy"), late(false, "held-up")),
   "admin port": means(adminPortIn, (port) => adminPortLine(port || null), 8080, 0),
   "process": processes({ lastEnd: "the leader is silent" }),
   "empty start": processes(
@@ -313,8 +315,8 @@ const CHECKS = {
   "answer to a connection test"([sample]) {
     const stage = new Stage();
     const to = stage.answering(sample);
-    const { outlook } = stage.wait((done) => testElectionPort(stage.stranger, to, 1000, done));
-    assert.deepEqual(outlook, FINE);
+    const { report } = stage.wait((done) => testElectionPort(stage.stranger, to, 1000, done));
+    assert.deepEqual(report, FINE);
     const answer = stage.ask(ELECTION_PORT, bytesAsText(fromHex(SAMPLES["connection test"][0])));
     const [sent, wanted] = [toHex(Uint8Array.from(answer, (c) => c.charCodeAt(0))), sample]
       .map(notificationOf).map((vote) => ({ ...vote, config: withoutNumbers(vote.config) }));
@@ -464,10 +466,10 @@ describe("what zkpeer adds to the wire", () => {
   });
 
   it("may get lines, fields, codes and causes of a later release", () => {
-    const later = { ...FINE, ...flaws("new-code"), ...late(true, "new-cause"), newField: 1 };
+    const later = { ...FINE, ...failures("new-code"), ...late(true, "new-cause"), newField: 1 };
     assert.deepEqual(
-      outlookIn(`New: line\n${outlookLine(later)}`),
-      { ...FINE, ...flaws("disk-fails"), ...late(true, "held-up") },
+      selfTestReportIn(`New: line\n${selfTestLine(later)}`),
+      { ...FINE, ...failures("disk-fails"), ...late(true, "held-up") },
     );
   });
 });

@@ -5,7 +5,7 @@ import { Decoder, type KnownEnds } from "../../tools/capture/decoder.ts";
 import { FirstPass } from "../../tools/capture/first_pass.ts";
 import type { CaptureFacts, Decoded } from "../../tools/capture/message.ts";
 import { Filter, type Wanted } from "../../tools/capture/output/filter.ts";
-import { flawOf } from "../../tools/capture/output/findings.ts";
+import { problemOf } from "../../tools/capture/output/findings.ts";
 import { FORMATS } from "../../tools/capture/output/formats.ts";
 import type { Output } from "../../tools/capture/output/output.ts";
 import { hideSecrets } from "../../tools/capture/output/secrets.ts";
@@ -191,16 +191,16 @@ export class DecodeSession {
     this.#text += this.#order.release(Infinity) + this.#output.end(facts, this.decoder.state);
     this.flush(0);
     if (this.#output.hasLosses === true) return;
-    const flaw = flawOf(facts);
-    const parts = flaw === "" ? [] : [flaw];
+    const problem = problemOf(facts);
+    const parts = problem === "" ? [] : [problem];
     if (facts.messages === 0 && !hasFailed) {
       const skipped = skippedText(facts.skipped);
       const passed = skipped && ` (passed over: ${skipped})`;
-      if (flaw === "") parts.push(`no ZooKeeper messages in ${facts.packets} packets${passed}`);
+      if (problem === "") parts.push(`no ZooKeeper messages in ${facts.packets} packets${passed}`);
     } else if (this.#isEmpty && !hasFailed) {
       parts.push(`none of ${facts.messages} messages matches${unknownOp(this.#options.op)}`);
     }
-    if (facts.lost > 0 && flaw === "") parts.push(`${facts.lost} bytes are not in the capture`);
+    if (facts.lost > 0 && problem === "") parts.push(`${facts.lost} bytes are not in the capture`);
     if (facts.unreadable > 0) parts.push(`${facts.unreadable} bytes belong to no whole message`);
     if (facts.leftOver > 0) parts.push("the file ends within a packet");
     if (parts.length > 0) this.#io.stderr.write(`zkpeer decode: ${parts.join("; ")}\n`);

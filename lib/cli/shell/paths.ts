@@ -12,12 +12,14 @@ export function checkPath(path: string): void {
   if (!path.startsWith("/")) throw new Failure("Path must start with / character");
   if (path.endsWith("/")) throw new Failure("Path must not end with / character");
   for (let at = 1; at < path.length; at++) {
-    const flaw = flawAt(path, at);
-    if (flaw !== null) throw new Failure(`Invalid path string "${path}" caused by ${flaw} @${at}`);
+    const problem = problemAt(path, at);
+    if (problem !== null) {
+      throw new Failure(`Invalid path string "${path}" caused by ${problem} @${at}`);
+    }
   }
 }
 
-function flawAt(path: string, at: number): string | null {
+function problemAt(path: string, at: number): string | null {
   const char = path[at];
   if (char === "\0") return "null character not allowed";
   if (char === "/") return path[at - 1] === "/" ? "empty node name specified" : null;

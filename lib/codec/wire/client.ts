@@ -253,10 +253,11 @@ export const FOUR_LETTER_WORDS: readonly string[] = [
   ..."srst srvr stat stmk wchc wchp wchs".split(" "),
 ];
 /**
- * A zkpeer puts its outlook before `srvr` if eight more bytes come with the word: this mark and an int. It
- * repeats the tests whose results are older than so many ms; none if the int is negative.
+ * A zkpeer puts its self-test report before `srvr` if eight more bytes come with the word: this
+ * constant and an int. It repeats the tests whose results are older than so many ms; none if the
+ * int is negative.
  */
-export const OUTLOOK_MARK = 0x01000000;
+export const SELF_TEST_REQUEST = 0x01000000;
 const WORDS: ReadonlySet<string> = new Set(FOUR_LETTER_WORDS);
 
 /** True when a word of FrameSplitter.peekWord() is a command and not the length of a frame. */

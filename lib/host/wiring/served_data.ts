@@ -9,7 +9,7 @@ import { Fault } from "../../base/errors.ts";
 import { counterOf, hex } from "../../base/ids.ts";
 import type { Config, HostPort } from "../../server/config/config.ts";
 import { readFacts } from "../../tools/remote/facts.ts";
-import { outlookRequest } from "../../server/admin/outlook_request.ts";
+import { selfTestRequest } from "../../server/admin/self_test_request.ts";
 import { numberText } from "../../base/text/amounts.ts";
 import type { Tree } from "../../server/tree/tree.ts";
 import { srvrAt } from "./running_server.ts";
@@ -21,7 +21,7 @@ export async function servedAt(at: HostPort | null, config: Config): Promise<Ser
   const ask = (request: string): Promise<string> => srvrAt(at, request, config);
   const facts = readFacts(await ask("srvr"));
   if (facts.state !== "serving" || (facts.role === "observer" && !config.syncEnabled)) return null;
-  if (facts.isZkpeer) return treeReportIn(await ask(outlookRequest(null)));
+  if (facts.isZkpeer) return treeReportIn(await ask(selfTestRequest(null)));
   return { zxid: facts.zxid, znodes: facts.znodes, digest: null };
 }
 

@@ -4,13 +4,13 @@
 import { bracketed, isAnyHost } from "../../base/address.ts";
 import type { Sid } from "../../base/ids.ts";
 import type { Note } from "./losses.ts";
-import { isBetween } from "./outlook.ts";
+import { isBetween } from "./self_test_report.ts";
 import {
   type EnsembleView,
   type Line,
   nameOf,
   namesOf,
-  type SeenFlaw,
+  type SeenFailure,
   type SeenMember,
   withRole,
 } from "./ensemble_view.ts";
@@ -22,9 +22,9 @@ export interface Difference {
   /** The voters that have the other line. */
   readonly holders: readonly SeenMember[];
   /** The tests of the other address that have failed. */
-  readonly flaws: readonly SeenFlaw[];
+  readonly failures: readonly SeenFailure[];
   /** Those that are under way. */
-  readonly doubts: readonly SeenFlaw[];
+  readonly doubts: readonly SeenFailure[];
 }
 
 export const addressesText = ({ addresses }: Line): string =>
@@ -49,11 +49,11 @@ export function differencesIn(members: readonly SeenMember[]): Difference[] {
       found.set(text, { other, holders: [...found.get(text)?.holders ?? [], holder] });
     }
     return Array.from(found, ([text, { other, holders }]) => {
-      const told = (kind: "flaws" | "doubts"): SeenFlaw[] =>
-        holders.flatMap(({ outlook }) => outlook?.[kind] ?? [])
-          .filter((flaw) => isBetween(flaw) && flaw.other === member.sid);
-      const flaws = [...told("flaws"), ...member.outside.filter(({ at }) => at === text)];
-      return { member, own, other, holders, flaws, doubts: told("doubts") };
+      const told = (kind: "failures" | "doubts"): SeenFailure[] =>
+        holders.flatMap(({ selfTestReport }) => selfTestReport?.[kind] ?? [])
+          .filter((failure) => isBetween(failure) && failure.other === member.sid);
+      const failures = [...told("failures"), ...member.outside.filter(({ at }) => at === text)];
+      return { member, own, other, holders, failures, doubts: told("doubts") };
     });
   });
 }
@@ -69,33 +69,39 @@ const fits = (own: Line, other: Line): boolean =>
   );
 
 export const failedDifferences = ({ members }: EnsembleView): Difference[] =>
-  differencesIn(members).filter(({ flaws }) => flaws.length > 0);
+  differencesIn(members).filter(({ failures }) => failures.length > 0);
 
 /** A holder that does not test its links is taken to fail where another test has failed. */
-export const hindersWithout = (sid: Sid, { member, holders, flaws }: Difference): boolean =>
+export const hindersWithout = (sid: Sid, { member, holders, failures }: Difference): boolean =>
   member.sid !== sid &&
-  holders.some(({ sid: own, outlook }) =>
-    own !== sid && (outlook?.flaws.some((flaw) => flaws.includes(flaw)) ?? true)
+  holders.some(({ sid: own, selfTestReport }) =>
+    own !== sid && (selfTestReport?.failures.some((failure) => failures.includes(failure)) ?? true)
   );
 
 /** The view as it would be if the tests of these addresses had passed. */
-export function withoutFlawsOf(
+export function withoutFailuresOf(
   differences: readonly Difference[],
   view: EnsembleView,
 ): EnsembleView {
-  const isKept = (flaw: SeenFlaw): boolean =>
-    !differences.some(({ flaws, doubts }) => flaws.includes(flaw) || doubts.includes(flaw));
-  const members = view.members.map(({ outlook, outside, ...member }) => ({
+  const isKept = (failure: SeenFailure): boolean =>
+    !differences.some(({ failures, doubts }) =>
+      failures.includes(failure) || doubts.includes(failure)
+    );
+  const members = view.members.map(({ selfTestReport, outside, ...member }) => ({
     ...member,
     outside: outside.filter(isKept),
-    outlook: outlook &&
-      { ...outlook, flaws: outlook.flaws.filter(isKept), doubts: outlook.doubts.filter(isKept) },
+    selfTestReport: selfTestReport &&
+      {
+        ...selfTestReport,
+        failures: selfTestReport.failures.filter(isKept),
+        doubts: selfTestReport.doubts.filter(isKept),
+      },
   }));
   return { ...view, members };
 }
 
-export function differenceText({ member, own, other, holders, flaws }: Difference): string {
-  const failure = flaws.length === 0 ? "" : `, where a test has failed: ${flaws[0].why}`;
+export function differenceText({ member, own, other, holders, failures }: Difference): string {
+  const failure = failures.length === 0 ? "" : `, where a test has failed: ${failures[0].why}`;
   return `${nameOf(member)} has the address ${addressesText(own)}, but ${namesOf(holders)} ` +
     `know${holders.length === 1 ? "s" : ""} it as ${addressesText(other)}${failure}`;
 }
@@ -107,5 +113,7 @@ export const moveAdvice = ({ member, holders }: Difference): string =>
 /** The differences that no member tests by itself. */
 export const untestedDifferences = ({ members }: EnsembleView): Note[] =>
   differencesIn(members)
-    .filter(({ flaws, holders }) => flaws.length === 0 && holders.every((one) => !one.outlook))
+    .filter(({ failures, holders }) =>
+      failures.length === 0 && holders.every((one) => !one.selfTestReport)
+    )
     .map((one) => ({ what: differenceText(one), advice: moveAdvice(one) }));

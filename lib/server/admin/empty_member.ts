@@ -1,6 +1,6 @@
 // What a member that may have forgotten writes tells about that: for what it waits, or whose writes
-// may be missing (peer/empty_voter.ts). A zkpeer sends it with its outlook, as a line of text that
-// earlier releases ignore.
+// may be missing (peer/empty_voter.ts). A zkpeer sends it with its self-test report, as a line of
+// text that earlier releases ignore.
 
 import type { Sid } from "../../base/ids.ts";
 

@@ -3,7 +3,7 @@
 import { counterOf, epochOf, type Sid, type Zxid } from "../../base/ids.ts";
 import { gaugeOf, type MemberFacts, type Serving } from "./facts.ts";
 import type { LostHistoryReport } from "./lost_history.ts";
-import type { Flaw, Outlook } from "./outlook.ts";
+import type { SelfTestFailure, SelfTestReport } from "./self_test_report.ts";
 import type { ProcessReport } from "./process_report.ts";
 import type { Silence } from "./silence.ts";
 import type { TreeReport } from "./tree_report.ts";
@@ -48,9 +48,9 @@ export interface SeenMember {
   /** After {@link LAG_MS}, the leader still lacked a txn that this member had applied. */
   readonly isAhead: boolean;
   /** Null: it does not test itself. */
-  readonly outlook: Outlook | null;
+  readonly selfTestReport: SelfTestReport | null;
   /** What was found from outside. */
-  readonly outside: readonly SeenFlaw[];
+  readonly outside: readonly SeenFailure[];
   /** Its ports for members were tried from outside. */
   readonly isTestedFromOutside: boolean;
 }
@@ -64,7 +64,7 @@ export interface Line {
   }[];
 }
 
-export interface SeenFlaw extends Flaw {
+export interface SeenFailure extends SelfTestFailure {
   /** The address that was tried, if it is not the member's own, and the own one works. */
   readonly at?: string;
 }
@@ -117,15 +117,19 @@ export const sidsOf = (members: readonly SeenMember[]): Set<Sid> =>
   new Set(members.flatMap(({ sid }) => sid ?? []));
 
 /** That nobody reaches a member that is down is no news. */
-export const isCurrent = ({ other }: Flaw, members: readonly SeenMember[]): boolean =>
+export const isCurrent = ({ other }: SelfTestFailure, members: readonly SeenMember[]): boolean =>
   other === null || sidsOf(active(members)).has(other);
 
-export const doubtsOf = ({ outlook }: SeenMember, members: readonly SeenMember[]): Flaw[] =>
-  outlook?.doubts.filter((doubt) => isCurrent(doubt, members)) ?? [];
+export const doubtsOf = (
+  { selfTestReport }: SeenMember,
+  members: readonly SeenMember[],
+): SelfTestFailure[] => selfTestReport?.doubts.filter((doubt) => isCurrent(doubt, members)) ?? [];
 
 /** The other voters that test the ports of this member. */
 export const testersOf = (member: SeenMember, members: readonly SeenMember[]): SeenMember[] =>
-  withRole(members, "leader", "follower").filter((one) => one !== member && one.outlook !== null);
+  withRole(members, "leader", "follower").filter((one) =>
+    one !== member && one.selfTestReport !== null
+  );
 
 export const nameOf = ({ sid, address }: SeenMember): string => `member ${sid ?? address}`;
 

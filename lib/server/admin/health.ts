@@ -7,15 +7,15 @@ import {
   failedDifferences,
   hindersWithout,
   moveAdvice,
-  withoutFlawsOf,
+  withoutFailuresOf,
 } from "./addresses.ts";
 import { differingMembers } from "./different_data.ts";
 import { emptyStartText } from "./empty_member.ts";
 import { gaugeOf } from "./facts.ts";
 import { lateMembers } from "./lateness.ts";
 import { provenLosses } from "./losses.ts";
-import { flawFindings, notChecked, whyNoSuccession } from "./next_election.ts";
-import { type FlawCode, isGrave } from "./outlook.ts";
+import { notChecked, selfTestFindings, whyNoSuccession } from "./next_election.ts";
+import { isGrave, type SelfTestCode } from "./self_test_report.ts";
 import {
   active,
   type EnsembleView,
@@ -59,7 +59,7 @@ export interface Finding {
     | "memory-full"
     | "zxid-near-end"
     | "not-asked"
-    | FlawCode;
+    | SelfTestCode;
   readonly members: readonly SeenMember[];
   readonly reason: string;
   readonly advice: string;
@@ -90,7 +90,7 @@ const CHECKS = [
   memberships,
   outdated,
   addresses,
-  graveFlaws,
+  graveFailures,
   absent,
   dropped,
   late,
@@ -98,7 +98,7 @@ const CHECKS = [
   memories,
   lags,
   ahead,
-  otherFlaws,
+  otherFailures,
   spare,
   succession,
   counter,
@@ -148,7 +148,7 @@ export function mayStop(
     return no(`${different.reason}, and a restart or an election may replace it; ${COMPARE}`);
   }
   // It would come back with an older tree than it has acknowledged, and vote with that.
-  const unsaved = flawFindings(view).find(({ code, members }) =>
+  const unsaved = selfTestFindings(view).find(({ code, members }) =>
     code === "files-missing" && sidsOf(members).has(sid)
   );
   if (unsaved !== undefined) return no(unsaved.reason);
@@ -166,7 +166,7 @@ export function mayStop(
   const cured = differences.filter(({ holders }) => sidsOf(holders).has(sid));
   const rules = new Map(others.map((one) => [one.membership, one.rule]));
   const answers = [...rules.size > 0 ? rules.values() : [rule]].map((own) =>
-    remainsQuorum({ ...withoutFlawsOf(cured, view), rule: own ?? rule }, sid)
+    remainsQuorum({ ...withoutFailuresOf(cured, view), rule: own ?? rule }, sid)
   );
   const refusal = answers.find((answer) => answer?.isSafe === false);
   if (refusal) return refusal;
@@ -403,12 +403,12 @@ function* dropped(view: EnsembleView): Iterable<Finding> {
 }
 
 /** These may be why a member does not serve, so they come before that. */
-function graveFlaws(view: EnsembleView): Finding[] {
-  return flawFindings(view).filter(({ code }) => isGrave(code));
+function graveFailures(view: EnsembleView): Finding[] {
+  return selfTestFindings(view).filter(({ code }) => isGrave(code));
 }
 
-function otherFlaws(view: EnsembleView): Finding[] {
-  return flawFindings(view).filter(({ code }) => !isGrave(code));
+function otherFailures(view: EnsembleView): Finding[] {
+  return selfTestFindings(view).filter(({ code }) => !isGrave(code));
 }
 
 function* late(view: EnsembleView): Iterable<Finding> {
@@ -500,8 +500,8 @@ function* spare(view: EnsembleView): Iterable<Finding> {
 
 /** Voters that are needed only because of what the tests have found. */
 function* succession(view: EnsembleView): Iterable<Finding> {
-  if (view.rule === null || flawFindings(view).length === 0) return;
-  const mended = withoutFlawsOf(failedDifferences(view), view);
+  if (view.rule === null || selfTestFindings(view).length === 0) return;
+  const mended = withoutFailuresOf(failedDifferences(view), view);
   const voters = servingVoters(mended);
   const needed = voters.filter((one) => {
     const rest = voters.filter((other) => other !== one);

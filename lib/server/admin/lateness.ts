@@ -1,8 +1,8 @@
 // What `status` says of a server whose event loop runs late. peer/operators/late_loop.ts measures that, and
-// the result travels in the server's outlook.
+// the result travels in the server's self-test report.
 
 import type { Note } from "./losses.ts";
-import { LATENESS_ADVICE } from "./outlook.ts";
+import { LATENESS_ADVICE } from "./self_test_report.ts";
 import { type EnsembleView, nameOf, type SeenMember } from "./ensemble_view.ts";
 
 interface Late {
@@ -13,7 +13,7 @@ interface Late {
 
 export function* lateMembers({ members }: EnsembleView, isLasting: boolean): Iterable<Late> {
   for (const member of members) {
-    const lateness = member.outlook?.lateness;
+    const lateness = member.selfTestReport?.lateness;
     if (lateness?.isLasting !== isLasting) continue;
     yield { member, why: lateness.why, advice: LATENESS_ADVICE[lateness.cause] };
   }

@@ -3,7 +3,14 @@
 
 import type { Sid } from "../../base/ids.ts";
 import { failedDifferences } from "./addresses.ts";
-import { type Flaw, type FlawCode, flawText, isBetween, isDisabling, isGrave } from "./outlook.ts";
+import {
+  failureText,
+  isBetween,
+  isDisabling,
+  isGrave,
+  type SelfTestCode,
+  type SelfTestFailure,
+} from "./self_test_report.ts";
 import { obstacleOf } from "./prospects.ts";
 import {
   active,
@@ -19,7 +26,7 @@ import {
   withRole,
 } from "./ensemble_view.ts";
 
-const ADVICE: Readonly<Record<FlawCode, string>> = {
+const ADVICE: Readonly<Record<SelfTestCode, string>> = {
   "disk-hangs": "check its disk and the log of its system",
   "disk-fails": "check the device and the permissions of that folder",
   "disk-unwritable": "free some space or inodes, or mount the disk for writing",
@@ -37,36 +44,39 @@ const ADVICE: Readonly<Record<FlawCode, string>> = {
     "check the files; if they are right, restart it, or set sslQuorumReloadCertFiles=true",
 };
 
-interface FlawFinding {
-  readonly code: FlawCode;
+interface SelfTestFinding {
+  readonly code: SelfTestCode;
   readonly members: readonly SeenMember[];
   readonly reason: string;
   readonly advice: string;
 }
 
 /** The gravest come first. Those at an address that differs are left to addresses.ts. */
-export function flawFindings(view: EnsembleView): FlawFinding[] {
+export function selfTestFindings(view: EnsembleView): SelfTestFinding[] {
   const { members } = view;
-  const explained = failedDifferences(view).flatMap(({ flaws }) => flaws);
-  const rank = (flaw: Flaw): number => isGrave(flaw.code) ? 0 : isBetween(flaw) ? 1 : 2;
-  const areLooking = (member: SeenMember, { other }: Flaw): boolean =>
+  const explained = failedDifferences(view).flatMap(({ failures }) => failures);
+  const rank = (failure: SelfTestFailure): number =>
+    isGrave(failure.code) ? 0 : isBetween(failure) ? 1 : 2;
+  const areLooking = (member: SeenMember, { other }: SelfTestFailure): boolean =>
     [member, members.find(({ sid }) => sid === other)].every((one) =>
       one?.facts.state === "looking"
     );
   const found = members.flatMap((member) =>
-    [...member.outlook?.flaws ?? [], ...member.outside]
-      .filter((flaw) => !explained.includes(flaw))
-      .filter((flaw) => isCurrent(flaw, members) || areLooking(member, flaw)).map((flaw) => ({
+    [...member.selfTestReport?.failures ?? [], ...member.outside]
+      .filter((failure) => !explained.includes(failure))
+      .filter((failure) => isCurrent(failure, members) || areLooking(member, failure)).map((
+        failure,
+      ) => ({
         member,
-        flaw,
+        failure,
       }))
-  ).sort((a, b) => rank(a.flaw) - rank(b.flaw)).map(({ member, flaw }) => {
-    const isOwn = flaw.other === null || isBetween(flaw);
+  ).sort((a, b) => rank(a.failure) - rank(b.failure)).map(({ member, failure }) => {
+    const isOwn = failure.other === null || isBetween(failure);
     return {
-      code: flaw.code,
-      members: isOwn ? [member] : members.filter(({ sid }) => sid === flaw.other),
-      reason: isOwn ? `${nameOf(member)}: ${flawText(flaw)}` : flawText(flaw),
-      advice: ADVICE[flaw.code],
+      code: failure.code,
+      members: isOwn ? [member] : members.filter(({ sid }) => sid === failure.other),
+      reason: isOwn ? `${nameOf(member)}: ${failureText(failure)}` : failureText(failure),
+      advice: ADVICE[failure.code],
     };
   });
   // Several members may have seen the same certificate.
@@ -83,16 +93,16 @@ export function whyNoSuccession(
   fit: readonly SeenMember[],
   isWary: boolean,
 ): string | null {
-  const reports = new Map<Sid, readonly Flaw[]>();
+  const reports = new Map<Sid, readonly SelfTestFailure[]>();
   const outside = new Map<Sid, string>();
   for (const member of withRole(members, "leader", "follower")) {
-    const { sid, outlook } = member;
+    const { sid, selfTestReport } = member;
     if (sid === null) continue;
     const seen = member.outside.find(isDisabling);
     if (seen !== undefined) outside.set(sid, `${nameOf(member)}: ${seen.why}`);
-    if (outlook === null) continue;
-    const doubts = isWary ? [...outlook.doubts, ...refusals(member, members)] : [];
-    reports.set(sid, [...outlook.flaws, ...doubts]);
+    if (selfTestReport === null) continue;
+    const doubts = isWary ? [...selfTestReport.doubts, ...refusals(member, members)] : [];
+    reports.set(sid, [...selfTestReport.failures, ...doubts]);
   }
   return obstacleOf({
     voters: [...sidsOf(voters)],
@@ -104,9 +114,12 @@ export function whyNoSuccession(
 }
 
 /** A member that tests itself also answers tests. It is mute only if it refuses the certificate. */
-const refusals = ({ outlook }: SeenMember, members: readonly SeenMember[]): Flaw[] =>
-  members.filter(({ sid, outlook: own }) =>
-    own !== null && sid !== null && outlook?.mute.includes(sid)
+const refusals = (
+  { selfTestReport }: SeenMember,
+  members: readonly SeenMember[],
+): SelfTestFailure[] =>
+  members.filter(({ sid, selfTestReport: own }) =>
+    own !== null && sid !== null && selfTestReport?.mute.includes(sid)
   )
     .map(({ sid }) => ({
       code: "election-port-unreachable",
@@ -118,7 +131,7 @@ const refusals = ({ outlook }: SeenMember, members: readonly SeenMember[]): Flaw
 export function notChecked({ members }: EnsembleView): string {
   const all = active(members);
   const voters = withRole(members, "leader", "follower");
-  const untesting = all.filter(({ outlook }) => outlook === null);
+  const untesting = all.filter(({ selfTestReport }) => selfTestReport === null);
   const alone = untesting.filter((member) => !voters.includes(member));
   const mute = untesting.filter((member) => voters.includes(member));
   const unreached = voters.length < 2

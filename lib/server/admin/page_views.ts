@@ -6,7 +6,7 @@ import type { DiskObstacle } from "../../base/errors.ts";
 import type { SessionId, Sid, Zxid } from "../../base/ids.ts";
 import type { UsagePage } from "../usage/report.ts";
 import type { AdminView, ServingView } from "./four_letter.ts";
-import type { Flaw } from "./outlook.ts";
+import type { SelfTestFailure } from "./self_test_report.ts";
 import type { AccessView } from "./page_auth.ts";
 
 /** What a serving server reports on pages. */
@@ -85,5 +85,5 @@ export interface PagesView extends AdminView {
   readonly slowFlushes: number;
   diskObstacle(): DiskObstacle | null;
   /** What the self-test has found. */
-  flaws(): readonly Flaw[];
+  failures(): readonly SelfTestFailure[];
 }

@@ -1,5 +1,5 @@
 // What a member says about its process even while it does not serve, when Java's words tell nothing.
-// A zkpeer sends it with its outlook, as a line of text.
+// A zkpeer sends it with its self-test report, as a line of text.
 
 import type { Sid } from "../../base/ids.ts";
 import { type EmptyStart, emptyStartIn, emptyStartLine } from "./empty_member.ts";

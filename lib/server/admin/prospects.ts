@@ -2,10 +2,10 @@
 // `status` asks this before a member stops, and a leader asks it before it steps down.
 
 import type { Sid } from "../../base/ids.ts";
-import { type Flaw, flawText, isBetween, isDisabling } from "./outlook.ts";
+import { failureText, isBetween, isDisabling, type SelfTestFailure } from "./self_test_report.ts";
 
-/** The flaws that each member reports. A member that does not test itself is absent. */
-export type Reports = ReadonlyMap<Sid, readonly Flaw[]>;
+/** The failures that each member reports. A member that does not test itself is absent. */
+export type Reports = ReadonlyMap<Sid, readonly SelfTestFailure[]>;
 
 export interface Remainder {
   /** The voters that run. */
@@ -19,7 +19,7 @@ export interface Remainder {
   readonly outside?: ReadonlyMap<Sid, string>;
 }
 
-/** Null: they could. Otherwise the flaw that may prevent it, as a sentence. */
+/** Null: they could. Otherwise the failure that may prevent it, as a sentence. */
 export function obstacleOf(remainder: Remainder, reports: Reports): string | null {
   const { voters, fit, leader, isQuorum, outside } = remainder;
   const disabled = (sid: Sid): string | null =>
@@ -43,17 +43,17 @@ export function obstacleOf(remainder: Remainder, reports: Reports): string | nul
 }
 
 /** Such a member stands aside, or ends when it writes its epoch. */
-const keepsFromLeading = ({ code }: Flaw): boolean => code.startsWith("disk-");
+const keepsFromLeading = ({ code }: SelfTestFailure): boolean => code.startsWith("disk-");
 
-const said = (sid: Sid, flaw: Flaw | undefined): string | null =>
-  flaw === undefined ? null : `member ${sid}: ${flawText(flaw)}`;
+const said = (sid: Sid, failure: SelfTestFailure | undefined): string | null =>
+  failure === undefined ? null : `member ${sid}: ${failureText(failure)}`;
 
 /** If `from` does not test its links, it is taken to fail where all others fail. */
 function broken(
   reports: Reports,
   from: Sid,
   to: Sid,
-  counts: (flaw: Flaw) => boolean,
+  counts: (failure: SelfTestFailure) => boolean,
 ): string | null {
   const witnesses = reports.has(from) ? [from] : [...reports.keys()].filter((sid) =>
     // A member with an expired certificate fails everywhere, which says nothing about the others.
@@ -61,7 +61,7 @@ function broken(
     !reports.get(sid)?.some(({ code, other }) => code === "certificate-expired" && other === null)
   );
   const reasons = witnesses.map((sid) =>
-    said(sid, reports.get(sid)?.find((flaw) => flaw.other === to && counts(flaw)))
+    said(sid, reports.get(sid)?.find((failure) => failure.other === to && counts(failure)))
   );
   return reasons.includes(null) ? null : reasons.at(0) ?? null;
 }

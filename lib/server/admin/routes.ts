@@ -238,9 +238,9 @@ function index({ options }: Asked): Page {
 
 const probed = ({ isGood, line }: Probe): Page => text(isGood ? 200 : 503, line);
 
-function ready({ view: { serving, member, diskObstacle, flaws } }: Asked): Page {
+function ready({ view: { serving, member, diskObstacle, failures } }: Asked): Page {
   const [mode, zabState] = [serving?.mode ?? null, member?.zabState ?? null];
-  return probed(readinessOf({ mode, zabState, disk: diskObstacle(), flaws: flaws() }));
+  return probed(readinessOf({ mode, zabState, disk: diskObstacle(), failures: failures() }));
 }
 
 function getTraceMask({ words }: Asked): Page {

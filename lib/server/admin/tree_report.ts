@@ -1,5 +1,5 @@
-// What a server says about its tree at one moment. A zkpeer sends it with its outlook, as a line of
-// text. For other servers, `srvr` gives the zxid and the count.
+// What a server says about its tree at one moment. A zkpeer sends it with its self-test report, as
+// a line of text. For other servers, `srvr` gives the zxid and the count.
 
 import { hex, type Zxid } from "../../base/ids.ts";
 

@@ -6,7 +6,7 @@
 // QuorumPeer.run (quorum.md 0.5).
 
 import type { EmptyStart } from "../admin/empty_member.ts";
-import { outlookLine } from "../admin/outlook.ts";
+import { selfTestLine } from "../admin/self_test_report.ts";
 import type { ProcessReport } from "../admin/process_report.ts";
 import type { Address } from "../../base/address.ts";
 import { assert } from "../../base/assert.ts";
@@ -221,7 +221,7 @@ export class EnsembleMember implements MemberContext, Succession, TestedMember, 
         },
         connectionTested: (isConsulted) => {
           if (isConsulted) this.#tests.renew(0);
-          return outlookLine(this.#tests.outlook);
+          return selfTestLine(this.#tests.report);
         },
         fatal: (fault) => context.fatal(fault, ExitCode.electionPort),
       },
@@ -262,7 +262,7 @@ export class EnsembleMember implements MemberContext, Succession, TestedMember, 
     about: { code: "port-closed", other: null },
     run: (done) => {
       const end = (why: string | null): void =>
-        done({ flaw: why === null ? null : { ...this.portTest.about, why } });
+        done({ failure: why === null ? null : { ...this.portTest.about, why } });
       const at = this.#ownQuorumPort;
       if (at.length === 0) return end(null);
       if (!this.#election.isListening) return end("it does not listen on its election port");

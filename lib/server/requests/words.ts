@@ -5,7 +5,7 @@
 
 import {
   isFourLetterWord,
-  OUTLOOK_MARK,
+  SELF_TEST_REQUEST,
   STMK_MASK_BYTES,
   TELNET_CLOSE,
 } from "../../codec/wire/client.ts";
@@ -13,7 +13,7 @@ import type { FrameSplitter } from "../../codec/wire/frames.ts";
 
 export interface AskedWord {
   readonly word: string;
-  /** With `stmk`; with `srvr`, the int of a request for the outlook. */
+  /** With `stmk`; with `srvr`, the int of a request for the self-test report. */
   readonly mask: bigint | null;
 }
 
@@ -28,7 +28,7 @@ export function wordOf(frames: FrameSplitter): AskedWord | null | undefined {
   const word = frames.peekWord();
   if (!isFourLetterWord(word)) return null;
   const hasArgument = word === "stmk" ||
-    (word === "srvr" && queue.size > 4 && queue.byteAt(4) === OUTLOOK_MARK >>> 24);
+    (word === "srvr" && queue.size > 4 && queue.byteAt(4) === SELF_TEST_REQUEST >>> 24);
   if (!hasArgument) return { word, mask: null };
   if (queue.size < 4 + STMK_MASK_BYTES) return undefined;
   if (word === "srvr") return { word, mask: BigInt(queue.intAt(8)) };

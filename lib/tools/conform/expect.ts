@@ -60,15 +60,15 @@ export function readExpect(
       throw new Fault("CONFIG", `there is no case ${id}`, { where, hint });
     }
     const entry = { id, mark: (mark ?? null) as Entry["mark"], pattern, note };
-    const flaw = flawOf(entry);
-    if (flaw === null) return { text, entry, tested: null };
+    const problem = problemOf(entry);
+    if (problem === null) return { text, entry, tested: null };
     const hint = `write "${id}  [${mark ?? "fails"}] \`SYMPTOM\`  NOTE", or no backtick at all`;
-    throw new Fault("CONFIG", `${flaw}, so the line would excuse any failure`, { where, hint });
+    throw new Fault("CONFIG", `${problem}, so the line would excuse any failure`, { where, hint });
   });
 }
 
 /** Why a line that seems to name a symptom has none; null: it is right. */
-function flawOf({ mark, pattern, note }: Entry): string | null {
+function problemOf({ mark, pattern, note }: Entry): string | null {
   if (pattern !== null || !note.includes("`")) return null;
   if (note.split("`").length === 2) return "the symptom lacks one of its two backticks";
   return mark === null

@@ -154,8 +154,8 @@ export class Answerer {
   /** Each question has a session of its own, so no login is kept or shared. */
   async #visit<T>({ path, login }: Question, read: (visit: Visit) => Promise<T>): Promise<T> {
     if (this.#treeRefusal !== null) throw new Declined(403, this.#treeRefusal);
-    const flaw = validatePath(path);
-    if (flaw !== null) throw new Declined(400, `${path} is not a path: ${flaw}`);
+    const problem = validatePath(path);
+    if (problem !== null) throw new Declined(400, `${path} is not a path: ${problem}`);
     if (this.#monitor.serving.length === 0) await this.#status();
     const servers = this.#monitor.serving.filter(({ isLagging, isAhead }) => !isLagging && !isAhead)
       .map(({ probe }) => probe.place.client);

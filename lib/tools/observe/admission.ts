@@ -147,7 +147,7 @@ export class Admission {
       const result = await new Promise<ConnectionTestResult>((done) =>
         guest.testConnection(sid, done)
       );
-      if (result.isSeen && result.outlook === null) this.#mute.add(sid);
+      if (result.isSeen && result.report === null) this.#mute.add(sid);
       yield* result.clientPorts;
     }
     if (clientPort !== null || secureClientPort !== null) return;

@@ -13,7 +13,7 @@ import {
   withRole,
 } from "../../server/admin/ensemble_view.ts";
 import { epochOf, type Zxid } from "../../base/ids.ts";
-import { outlookOf } from "./outlooks.ts";
+import { selfTestReportOf } from "./self_test_reports.ts";
 import type { Probe } from "./probe.ts";
 
 type Row = SeenMember & { readonly probe: Probe };
@@ -96,7 +96,7 @@ async function tryTxns(leader: Serving, learners: readonly Serving[]): Promise<R
     const { facts, isLagging } = await probe.awaitZxid(zxid);
     if (facts !== undefined || isLagging === true) return unknown;
     if (tree !== null) {
-      return { ...unknown, fits: (await outlookOf(probe, null)).tree?.fitsLeader ?? null };
+      return { ...unknown, fits: (await selfTestReportOf(probe, null)).tree?.fitsLeader ?? null };
     }
     const count = await probe.countMismatches();
     if (before === null || count === null || count < before) return unknown;

@@ -16,7 +16,7 @@ import type { Millis } from "../../base/time.ts";
 import type { Membership } from "../../server/config/dynamic_config.ts";
 import { QuorumRule } from "../../server/zab/quorums.ts";
 import { Mismatches } from "./mismatches.ts";
-import { withOutlooks } from "./outlooks.ts";
+import { withSelfTestReports } from "./self_test_reports.ts";
 import { withOutside } from "./outside.ts";
 import { type Asking, Probe, unknownMember } from "./probe.ts";
 import { usesTls } from "./remote.ts";
@@ -118,8 +118,10 @@ export class Monitor {
     const first = await this.#askAll();
     const current = countdown(target, CURRENT_MS);
     const ageMs = isThorough ? 0 : RESULT_AGE_MS;
-    let rows = await withOutlooks(target, first, ageMs, countdown(target, testsWithin));
-    if (current() < 0) rows = await withOutlooks(target, await this.#askAll(), null, () => 0);
+    let rows = await withSelfTestReports(target, first, ageMs, countdown(target, testsWithin));
+    if (current() < 0) {
+      rows = await withSelfTestReports(target, await this.#askAll(), null, () => 0);
+    }
     rows = rows.filter((row, i, all) => !all.slice(0, i).some((other) => isSameServer(row, other)));
     const membership = isThorough ? this.#membership : null;
     return membership === null ? rows : await withOutside(target, rows, membership);
@@ -256,8 +258,8 @@ async function withLag(rows: readonly Row[]): Promise<readonly Row[]> {
 async function withFlushes(rows: readonly Row[]): Promise<Row[]> {
   return await Promise.all(rows.map(async (row) => {
     const [serving] = active([row]);
-    const flaws = serving === undefined ? [] : await row.probe.awaitFlush(serving.facts);
-    return { ...row, outside: [...row.outside, ...flaws] };
+    const failures = serving === undefined ? [] : await row.probe.awaitFlush(serving.facts);
+    return { ...row, outside: [...row.outside, ...failures] };
   }));
 }
 

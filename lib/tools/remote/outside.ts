@@ -3,12 +3,12 @@
 // in the member's log, so only the question whether a member may stop makes it.
 
 import { addressesText, differencesIn } from "../../server/admin/addresses.ts";
-import { certificateFlaw, type Flaw } from "../../server/admin/outlook.ts";
+import { certificateFailure, type SelfTestFailure } from "../../server/admin/self_test_report.ts";
 import {
   active,
   leaderOf,
   type Line,
-  type SeenFlaw,
+  type SeenFailure,
   type SeenMember,
   testersOf,
 } from "../../server/admin/ensemble_view.ts";
@@ -38,7 +38,7 @@ export async function withOutside<Row extends SeenMember & { readonly probe: Pro
   { members }: Membership,
 ): Promise<Row[]> {
   const differences = differencesIn(rows);
-  const checkAt = async (row: Row, { addresses }: Line): Promise<Flaw[]> => {
+  const checkAt = async (row: Row, { addresses }: Line): Promise<SelfTestFailure[]> => {
     const portsOf = (kind: "electionPort" | "quorumPort"): Address[] =>
       addresses.map((address) => ({
         host: isAnyHost(address.host) ? row.probe.place.client.host : address.host,
@@ -52,14 +52,14 @@ export async function withOutside<Row extends SeenMember & { readonly probe: Pro
     ])).flat();
   };
   /** A failure is due to the address only if the member can be reached at its own. */
-  const blamed = async (row: Row, line: Line): Promise<SeenFlaw[]> => {
-    const [flaws, at] = [await checkAt(row, line), addressesText(line)];
+  const blamed = async (row: Row, line: Line): Promise<SeenFailure[]> => {
+    const [failures, at] = [await checkAt(row, line), addressesText(line)];
     const found = differences.find((one) => one.member === row && addressesText(one.other) === at);
-    if (found === undefined || !flaws.some(isUnreachable)) return flaws;
+    if (found === undefined || !failures.some(isUnreachable)) return failures;
     const atOwn = await checkAt(row, found.own);
     return atOwn.some(isUnreachable)
-      ? flaws
-      : [...flaws.map((flaw) => ({ ...flaw, at })), ...atOwn];
+      ? failures
+      : [...failures.map((failure) => ({ ...failure, at })), ...atOwn];
   };
   const results = await Promise.all(rows.map(async (row) => {
     // The leader's lines may lack a new member.
@@ -68,7 +68,7 @@ export async function withOutside<Row extends SeenMember & { readonly probe: Pro
     const isUntested = active([row]).length > 0 && line?.role === "participant" &&
       testersOf(row, rows).length === 0;
     const others = differences.filter(({ member, other, holders }) =>
-      member === row && holders.every(({ outlook }) => outlook === null) &&
+      member === row && holders.every(({ selfTestReport }) => selfTestReport === null) &&
       !(isUntested && addressesText(other) === addressesText(line))
     );
     const [usual, ...more] = await Promise.all([
@@ -80,20 +80,22 @@ export async function withOutside<Row extends SeenMember & { readonly probe: Pro
   // A firewall may rightly keep this machine from all election ports.
   const tried = results.flatMap(({ usual }) => usual === null ? [] : [usual]);
   const isAdmitted = tried.length === 0 ||
-    tried.some((flaws) => flaws.every((flaw) => !isUnreachable(flaw) || flaw.at !== undefined)) ||
+    tried.some((failures) =>
+      failures.every((failure) => !isUnreachable(failure) || failure.at !== undefined)
+    ) ||
     await isOnAny(target, [...members.values()].flatMap(({ addresses }) => addresses));
   return rows.map((row, i) => {
     const { usual, more } = results[i];
-    const flaws = isAdmitted ? usual : null;
+    const failures = isAdmitted ? usual : null;
     return {
       ...row,
-      isTestedFromOutside: flaws !== null,
-      outside: [...row.outside, ...flaws ?? [], ...more],
+      isTestedFromOutside: failures !== null,
+      outside: [...row.outside, ...failures ?? [], ...more],
     };
   });
 }
 
-const isUnreachable = ({ code }: Flaw): boolean => code === "port-closed";
+const isUnreachable = ({ code }: SelfTestFailure): boolean => code === "port-closed";
 
 const plainPorts = ({ plainNetwork, newClock }: Target): ConnectionTestPorts => ({
   network: plainNetwork,
@@ -101,15 +103,18 @@ const plainPorts = ({ plainNetwork, newClock }: Target): ConnectionTestPorts => 
   sasl: null,
 });
 
-async function checkElectionPort(target: Target, ports: readonly Address[]): Promise<Flaw[]> {
+async function checkElectionPort(
+  target: Target,
+  ports: readonly Address[],
+): Promise<SelfTestFailure[]> {
   if (target.membersUseTls === true) {
     const hello = String.fromCharCode(...clientHello(target.random.bytes(32, "TLS hello")));
     const { bytes } = await exchange(plainPorts(target), ports[0], hello, TRIES[1], true);
     const certificate = certificateIn(bytes);
     if (certificate !== null) {
       const lives = livesOf([certificate], []);
-      const flaw = certificateFlaw({ use: "members", lives }, target.newClock().now().wall);
-      return flaw === null ? [] : [flaw];
+      const failure = certificateFailure({ use: "members", lives }, target.newClock().now().wall);
+      return failure === null ? [] : [failure];
     }
   }
   return await check(target, "election", ports);
@@ -119,7 +124,7 @@ async function check(
   target: Target,
   kind: "election" | "quorum",
   ports: readonly Address[],
-): Promise<Flaw[]> {
+): Promise<SelfTestFailure[]> {
   if (ports.length === 0) return [];
   const testConnection = kind === "election" ? testElectionPort : testQuorumPort;
   let why = "";

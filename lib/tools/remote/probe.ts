@@ -2,7 +2,7 @@
 // tell: who served there, which words are refused, and how the disk did before.
 
 import { gaugeOf, type MemberFacts, type Serving } from "../../server/admin/facts.ts";
-import type { Flaw } from "../../server/admin/outlook.ts";
+import type { SelfTestFailure } from "../../server/admin/self_test_report.ts";
 import { lacksDigests, LAG_MS, lagOf, type SeenMember } from "../../server/admin/ensemble_view.ts";
 import type { Silence } from "../../server/admin/silence.ts";
 import { addressText } from "../../base/address.ts";
@@ -139,7 +139,7 @@ export class Probe {
   }
 
   /** Finds a flush of a Java member that takes longer than {@link LAG_MS}. */
-  async awaitFlush(facts: Serving): Promise<Flaw[]> {
+  async awaitFlush(facts: Serving): Promise<SelfTestFailure[]> {
     const flush = flushInProgress(facts);
     const left = countdown(this.#remote, LAG_MS);
     while (flush !== null) {
@@ -228,7 +228,7 @@ export function unknownMember(
     isLagging: false,
     isAhead: false,
     isTestedFromOutside: false,
-    outlook: null,
+    selfTestReport: null,
     outside: [],
   };
   const uncompared = { processReport: null, tree: null, fitsLeader: null, sameAs: new Map() };

@@ -15,7 +15,7 @@ import {
 import type { TreeReport } from "../../server/admin/tree_report.ts";
 import { counterOf, maxOf } from "../../base/ids.ts";
 import type { Millis } from "../../base/time.ts";
-import { outlookOf } from "./outlooks.ts";
+import { selfTestReportOf } from "./self_test_reports.ts";
 import type { Probe } from "./probe.ts";
 import { pause, type Remote } from "./remote.ts";
 
@@ -74,7 +74,7 @@ const firstSample = ({ tree, facts }: Serving): Sample =>
   tree ?? { zxid: facts.zxid, znodes: facts.znodes, digest: null };
 
 async function sample({ tree, probe }: Serving): Promise<Sample | null> {
-  if (tree !== null) return (await outlookOf(probe, null)).tree ?? null;
+  if (tree !== null) return (await selfTestReportOf(probe, null)).tree ?? null;
   const facts = await probe.serving();
   return facts && { zxid: facts.zxid, znodes: facts.znodes, digest: null };
 }

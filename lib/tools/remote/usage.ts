@@ -2,8 +2,8 @@
 // (admin/page_auth.ts). Any other member is asked for `cons` and `wchs`.
 
 import { gaugeOf } from "../../server/admin/facts.ts";
-import { adminPortIn } from "../../server/admin/outlook.ts";
-import { outlookRequest } from "../../server/admin/outlook_request.ts";
+import { adminPortIn } from "../../server/admin/self_test_report.ts";
+import { selfTestRequest } from "../../server/admin/self_test_request.ts";
 import { linksOfLeader, type SeenMember, withRole } from "../../server/admin/ensemble_view.ts";
 import type { Status } from "../../server/admin/status.ts";
 import { readUsagePage } from "../../server/admin/usage_page.ts";
@@ -136,7 +136,7 @@ export class UsageReader {
   /** The port that the member names comes first. The given one may lead there through a proxy. */
   async #findAdmin(seen: ServingMember): Promise<{ admin: Address; network: Network } | string> {
     const { probe, probe: { place } } = seen;
-    const srvr = await probe.ask(outlookRequest(null), this.#within, { ...place, admin: null });
+    const srvr = await probe.ask(selfTestRequest(null), this.#within, { ...place, admin: null });
     const named = typeof srvr === "string" ? adminPortIn(srvr) : null;
     if (named === 0) return "its account needs the AdminServer; set admin.enableServer=true";
     let why = "its AdminServer is not asked, by the zoo.cfg or by --admin-port 0";

@@ -6,7 +6,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, it } from "node:test";
-import { certificateFlaw } from "../../../lib/server/admin/outlook.ts";
+import { certificateFailure } from "../../../lib/server/admin/self_test_report.ts";
 import { CredentialFiles } from "../../../lib/host/tls/credentials.ts";
 import { ownPath } from "../../../lib/host/paths.ts";
 import { issue } from "../../support/pki/certificates.ts";
@@ -78,7 +78,7 @@ const life = (days, left, isIssuer = false) => ({
 
 it("a short-lived certificate warns in the last quarter of its life", () => {
   const code = (days, left) =>
-    certificateFlaw({ use: "members", lives: [life(days, left)] }, 0)?.code;
+    certificateFailure({ use: "members", lives: [life(days, left)] }, 0)?.code;
   for (const days of [1 / 24, 1, 6, 7, 30, 47, 64]) {
     assert.deepEqual(
       [1, 0.5, 0.3, 0.24, 0.01, -0.01].map((share) => code(days, share * days)),
@@ -99,14 +99,14 @@ it("a short-lived certificate warns in the last quarter of its life", () => {
 });
 
 it("a fresh short-lived certificate does not hide the end of its issuer", () => {
-  const why = (...lives) => certificateFlaw({ use: "clients", lives }, 0)?.why;
+  const why = (...lives) => certificateFailure({ use: "clients", lives }, 0)?.why;
   assert.equal(why(life(1, 0.9), life(365, 40, true)), undefined);
   assert.match(why(life(1, 0.9), life(365, 20, true)), /^an issuer of its cert.* Jan 21 /);
   assert.match(why(life(1, 0.1), life(365, 20, true)), /^its certificate .* Jan 01 /);
 });
 
 it("a long-lived certificate warns for 30 days, and only that for members ends elections", () => {
-  const code = (use, days) => certificateFlaw({ use, lives: [life(365, days)] }, 0)?.code;
+  const code = (use, days) => certificateFailure({ use, lives: [life(365, days)] }, 0)?.code;
   assert.deepEqual(
     [code("members", 30.1), code("members", 29.9), code("members", -1), code("clients", -1)],
     [undefined, "certificate-ends", "certificate-expired", "certificate-ends"],

@@ -147,7 +147,7 @@ describe("client.keyStore", () => {
     assert.equal(await nameSeen(members, members), "CN=sealed");
   });
 
-  it("is a flaw if it is only for servers, and other members demand one", () => {
+  it("is a failure if it is only for servers, and other members demand one", () => {
     const onlyServer = keysOf("wrong", closed, { purposes: [Purpose.server] });
     const whyUnfit = (more) =>
       securityOf({ "ssl.quorum.client.keyStore.location": onlyServer, ...more }).certificates

@@ -19,7 +19,7 @@ const SEEDS = Number(process.env.SEEDS ?? 12);
 const DIR = "/data/version-2";
 const OPEN = [{ perms: 31, id: { scheme: "world", id: "anyone" } }];
 
-const FLAWS = {
+const DAMAGES = {
   "a znode more": [OpCode.create, {
     kind: "create",
     beforeV34: false,
@@ -32,8 +32,8 @@ const FLAWS = {
   }],
 };
 
-function spoil(tree, flaw) {
-  const [type, body] = FLAWS[flaw];
+function spoil(tree, damage) {
+  const [type, body] = DAMAGES[damage];
   const { mzxid: zxid } = tree.persisted(tree.get("/app/0"));
   tree.apply(makeTxn({ clientId: 0n, cxid: 0, zxid, time: 0n, type }, body, null), false);
 }
@@ -50,8 +50,8 @@ class Swap extends Trial {
     };
   }
 
-  /** All start again on snapshots without a digest, and `victim` on one with that flaw. */
-  async plant(victim, flaw) {
+  /** All start again on snapshots without a digest, and `victim` on one with that damage. */
+  async plant(victim, damage) {
     const zk = this.client();
     for (const path of ["/app", "/app/0", "/app/1"]) await zk.create(path, null);
     await zk.close();
@@ -59,7 +59,7 @@ class Swap extends Trial {
     const trees = this.cluster.nodes.map(({ peer }) => peer.tree);
     for (const [i, node] of this.cluster.nodes.entries()) {
       node.crash();
-      if (node === victim) spoil(trees[i], flaw);
+      if (node === victim) spoil(trees[i], damage);
       const disk = new SimDisk(node.storage, new Process(this.world, "operator"));
       for (const path of [...node.storage.files.keys()]) {
         if (/\/(log|snapshot)\./.test(path)) disk.remove(path);
@@ -112,11 +112,12 @@ it("status names the member with different data, until it has the others' data",
   for (let seed = 1; seed <= SEEDS; seed++) {
     await new Swap(seed, settingsOf(seed)).run(async (sim) => {
       const { dice, cluster } = sim;
-      const [victim, flaw] = [dice.pick(cluster.nodes), dice.pick(Object.keys(FLAWS))];
+      const [victim, damage] = [dice.pick(cluster.nodes), dice.pick(Object.keys(DAMAGES))];
       const writes = dice.pick([0, 0, 3, 200]);
-      await sim.plant(victim, flaw);
+      await sim.plant(victim, damage);
       if (writes > 0) await sim.write(writes);
-      const story = `seed ${seed}: ${flaw} on ${victim.name}, ${victim.roleName}, ${writes} writes`;
+      const story =
+        `seed ${seed}: ${damage} on ${victim.name}, ${victim.roleName}, ${writes} writes`;
       if (sim.oddOnes.length > 0) roles.add(victim.roleName);
       await sim.assertVerdict(story);
       for (const node of sim.oddOnes) {
@@ -211,10 +212,10 @@ it("the others serve again long before initLimit when a wrong leader stops", asy
 
 it("the doubt of a right member after the stop of a wrong leader changes no verdict", async () => {
   let doubts = 0;
-  for (const [i, flaw] of [...Object.keys(FLAWS), ...Object.keys(FLAWS)].entries()) {
+  for (const [i, damage] of [...Object.keys(DAMAGES), ...Object.keys(DAMAGES)].entries()) {
     await new Swap(i + 1).run(async (sim) => {
       const victim = sim.cluster.nodes.at(-1);
-      await sim.plant(victim, flaw);
+      await sim.plant(victim, damage);
       await sim.write(3);
       victim.crash();
       victim.storage.wipe();

@@ -4,7 +4,7 @@
 
 import type { Millis } from "../../../base/time.ts";
 import type { Trace } from "../../../base/trace.ts";
-import { type Lateness, LATENESS_ADVICE } from "../../admin/outlook.ts";
+import { type Lateness, LATENESS_ADVICE } from "../../admin/self_test_report.ts";
 import type { Processor, ProcessorGroup } from "../../../ports.ts";
 
 /** A sample is late from here on. A loop that is merely busy has much shorter turns. */

@@ -7,7 +7,7 @@ import { namesBelow, whyHidden } from "../../admin/hiding.ts";
 import { buildDate } from "../../admin/java_text.ts";
 import { lostLine } from "../../admin/lost_history.ts";
 import { Metrics } from "../../admin/metrics.ts";
-import { adminPortLine, outlookGauges, outlookLine } from "../../admin/outlook.ts";
+import { adminPortLine, selfTestGauges, selfTestLine } from "../../admin/self_test_report.ts";
 import { hex } from "../../../base/ids.ts";
 import { VERSION as OWN_VERSION, ZOOKEEPER_VERSION } from "../../../base/version.ts";
 import { processLine } from "../../admin/process_report.ts";
@@ -118,7 +118,7 @@ export class Operator {
     const reports = (ensemble === null ? "" : processLine(ensemble.processReport)) +
       this.#treeLine() +
       this.#lostLine();
-    return outlookLine(selfTest.outlook) + adminPortLine(this.adminPort) + reports + answer;
+    return selfTestLine(selfTest.report) + adminPortLine(this.adminPort) + reports + answer;
   }
 
   #lostLine(): string {
@@ -167,7 +167,7 @@ export class Operator {
       member: ensemble === null ? null : memberView(ensemble, config),
       access: () => this.#access(),
       diskObstacle: () => store.diskObstacle,
-      flaws: () => this.#shown.selfTest?.outlook.flaws ?? [],
+      failures: () => this.#shown.selfTest?.report.failures ?? [],
       slowFlushes: this.#slowFlushes,
       configuration: () => this.#configuration(),
       initialConfiguration: () =>
@@ -299,7 +299,7 @@ export class Operator {
     yield* this.#shown.memory.gauges();
     const { ensemble, guest, selfTest } = this.#shown;
     if (selfTest) {
-      yield* outlookGauges(selfTest.outlook);
+      yield* selfTestGauges(selfTest.report);
       yield ["lost_histories", store.lostHistories.provenCount];
     }
     if (guest) yield* guest.gauges();

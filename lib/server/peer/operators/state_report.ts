@@ -23,7 +23,7 @@ export function stateOf(peer: Peer | null): Record<string, unknown> {
     durableZxid: store.durable,
     flushingMs: store.flushBegan === null ? undefined : Math.round(now - store.flushBegan),
     isSnapshotting: store.isSnapshotting,
-    selfTests: peer.selfTest?.outlook.flaws,
+    selfTests: peer.selfTest?.report.failures,
     ...Object.fromEntries(gauges),
   };
 }

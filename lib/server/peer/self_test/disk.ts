@@ -1,7 +1,7 @@
 // Does in each data folder what a new epoch file or a new log needs: it creates a file, writes,
 // flushes and renames it. The calls are asynchronous, so a disk that hangs does not stop the server.
 
-import type { Flaw } from "../../admin/outlook.ts";
+import type { SelfTestFailure } from "../../admin/self_test_report.ts";
 import { plainReason } from "../../../base/errors.ts";
 import type { Millis } from "../../../base/time.ts";
 import type { Clock, Disk } from "../../../ports.ts";
@@ -33,14 +33,14 @@ export class DiskTest implements Test {
 
   run(done: (result: Result) => void): void {
     this.began = this.#clock.now().mono;
-    this.#testFrom(0, (flaw) => {
+    this.#testFrom(0, (failure) => {
       this.began = null;
-      done(flaw === null ? { flaw } : { flaw, restMs: WHILE_FAILING });
+      done(failure === null ? { failure } : { failure, restMs: WHILE_FAILING });
     });
   }
 
   /** One folder after the other, because each flush that hangs keeps one of the few threads. */
-  #testFrom(index: number, done: (flaw: Flaw | null) => void): void {
+  #testFrom(index: number, done: (failure: SelfTestFailure | null) => void): void {
     if (index === this.#dirs.length) return done(null);
     const [key, dir] = this.#dirs[index];
     const [written, renamed] = [join(dir, WRITTEN), join(dir, RENAMED)];

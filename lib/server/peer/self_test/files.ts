@@ -2,7 +2,7 @@
 // store does the work (store/file_keeper.ts, lost_histories.ts); this file decides when.
 
 import type { Millis } from "../../../base/time.ts";
-import type { Flaw } from "../../admin/outlook.ts";
+import type { SelfTestFailure } from "../../admin/self_test_report.ts";
 import type { Clock } from "../../../ports.ts";
 import type { Store } from "../../store/store.ts";
 import { EVERY, type Result, type Test } from "./routine.ts";
@@ -28,7 +28,7 @@ export class FilesTest implements Test {
   }
 
   /** A missing file is certain, so it counts at once, and not as the result of several runs. */
-  get flaw(): Flaw | null {
+  get failure(): SelfTestFailure | null {
     const why = this.#store.keeper.problem;
     return why === null ? null : { ...this.about, why };
   }
@@ -38,7 +38,7 @@ export class FilesTest implements Test {
     keeper.look(() =>
       lostHistories.look(() => {
         const restMs = this.#restMs;
-        emptiness.removeInitialize(() => done({ flaw: null, restMs }));
+        emptiness.removeInitialize(() => done({ failure: null, restMs }));
       })
     );
   }

@@ -2,34 +2,34 @@
 // failure counts: one lost packet or one stall of this process must not raise an alarm.
 
 import type { Millis } from "../../../base/time.ts";
-import type { Flaw } from "../../admin/outlook.ts";
+import type { SelfTestFailure } from "../../admin/self_test_report.ts";
 import type { Clock, Closable } from "../../../ports.ts";
 
 export const EVERY: Millis = 10_000;
-/** A flaw counts when this many runs in a row have found it. */
-const FAILURES = 3;
+/** A failure is reported when this many runs in a row have found it. */
+const FAILED_RUNS = 3;
 const RETRY: Millis = 500;
 /** Anybody may ask for a new run, so runs begin at least this far apart. */
 const GAP: Millis = 1000;
 
 export interface Result {
-  readonly flaw: Flaw | null;
+  readonly failure: SelfTestFailure | null;
   /** The time until the next run, if it is not {@link EVERY}. */
   readonly restMs?: Millis;
 }
 
 export interface Test {
   /** What the test would find if it failed. */
-  readonly about: Pick<Flaw, "code" | "other">;
-  /** `failures`: of the runs just before. `done` may be called from within this call. */
-  run(done: (result: Result) => void, failures: number): Closable | void;
+  readonly about: Pick<SelfTestFailure, "code" | "other">;
+  /** `failedRuns`: how many have failed just before. `done` may be called from within this call. */
+  run(done: (result: Result) => void, failedRuns: number): Closable | void;
 }
 
 export class Routine {
   readonly #clock: Clock;
   readonly #test: Test;
-  #flaw: Flaw | null = null;
-  #failures = 0;
+  #failure: SelfTestFailure | null = null;
+  #failedRuns = 0;
   /** When the latest run began, and when the latest finished one did. */
   #began: Millis = -Infinity;
   #knownAt: Millis = -Infinity;
@@ -48,12 +48,12 @@ export class Routine {
     this.#runAt(clock.now().mono + EVERY);
   }
 
-  get flaw(): Flaw | null {
-    return this.#failures >= FAILURES ? this.#flaw : null;
+  get failure(): SelfTestFailure | null {
+    return this.#failedRuns >= FAILED_RUNS ? this.#failure : null;
   }
 
-  get doubt(): Flaw | null {
-    if (this.#failures > 0 && this.#failures < FAILURES) return this.#flaw;
+  get doubt(): SelfTestFailure | null {
+    if (this.#failedRuns > 0 && this.#failedRuns < FAILED_RUNS) return this.#failure;
     if (this.#wantedAt === null) return null;
     return { ...this.#test.about, why: "a test has not ended yet" };
   }
@@ -88,20 +88,20 @@ export class Routine {
     this.#clock.wakeAt(this.#due, () => {
       this.#began = this.#clock.now().mono;
       this.#isRunning = true;
-      this.#run = this.#test.run((result) => this.#ended(result), this.#failures);
+      this.#run = this.#test.run((result) => this.#ended(result), this.#failedRuns);
     });
   }
 
-  #ended({ flaw, restMs = EVERY }: Result): void {
+  #ended({ failure, restMs = EVERY }: Result): void {
     if (this.#isStopped) return;
     this.#isRunning = false;
     const isOutdated = this.#began < this.#outdatedAt;
     if (!isOutdated) this.#knownAt = this.#began;
     if (this.#knownAt >= (this.#wantedAt ?? Infinity)) this.#wantedAt = null;
-    this.#flaw = flaw;
-    this.#failures = flaw === null ? 0 : this.#failures + 1;
+    this.#failure = failure;
+    this.#failedRuns = failure === null ? 0 : this.#failedRuns + 1;
     const now = this.#clock.now().mono;
-    if (flaw !== null && this.#failures < FAILURES) this.#runAt(now + RETRY);
+    if (failure !== null && this.#failedRuns < FAILED_RUNS) this.#runAt(now + RETRY);
     else if (this.#wantedAt === null) this.#runAt(now + (isOutdated ? EVERY : restMs));
     else this.#runAt(this.#began + GAP);
   }

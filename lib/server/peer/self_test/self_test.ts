@@ -1,8 +1,13 @@
 // Keeps testing what the next election, the next write and the next start of this server will need,
-// and sums the results up as its outlook. status.md lists the tests. All run on alarms of their
+// and sums the results up in its report. status.md lists the tests. All run on alarms of their
 // own, so a request pays nothing for them.
 
-import { certificateFlaw, type Flaw, flawText, type Outlook } from "../../admin/outlook.ts";
+import {
+  certificateFailure,
+  failureText,
+  type SelfTestFailure,
+  type SelfTestReport,
+} from "../../admin/self_test_report.ts";
 import { Fault } from "../../../base/errors.ts";
 import type { Sid } from "../../../base/ids.ts";
 import type { Millis } from "../../../base/time.ts";
@@ -61,8 +66,8 @@ export class SelfTest {
   readonly #voters = new Map<Sid, VoterTests>();
   #surveyedAt: Millis = -Infinity;
   #member: TestedMember | null = null;
-  /** The flaws that the log has told, by code and member. */
-  #told = new Map<string, Flaw>();
+  /** The failures that the log has told, by code and member. */
+  #told = new Map<string, SelfTestFailure>();
 
   /** `syncMs`: how long members wait for each other. A flush that takes longer hangs. */
   constructor(ports: SelfTestPorts, store: Store, syncMs: Millis) {
@@ -108,7 +113,7 @@ export class SelfTest {
     const files = this.#files;
     if (files === null) return done(null);
     files.runLast(this.#clock, () => {
-      const why = files.flaw?.why;
+      const why = files.failure?.why;
       if (why === undefined) return done(null);
       this.#ports.note("error", "peer", "stopping without all files", { why });
       done(
@@ -134,21 +139,21 @@ export class SelfTest {
     return this.#voters;
   }
 
-  get outlook(): Outlook {
+  get report(): SelfTestReport {
     const now = this.#clock.now();
-    const hang = (why: string): Flaw => ({ code: "disk-hangs", other: null, why });
+    const hang = (why: string): SelfTestFailure => ({ code: "disk-hangs", other: null, why });
     const { doesDiskHang } = this;
     const isSuspected = this.#logHang.isSuspected || this.#testHang.isSuspected;
     const whyHung = this.#store.isOverrun
       ? "a flush has not ended, and too many txns wait for the next one"
       : `a flush has not ended for ${this.#hangMs / 1000} s`;
     const ends: readonly CertificateEnd[] = this.#ports.certificates?.ends() ?? [];
-    const flaws = [
+    const failures = [
       doesDiskHang ? hang(whyHung) : null,
-      this.#files?.flaw ?? null,
-      ...ends.map((end) => certificateFlaw(end, now.wall)),
-      ...this.#routines.map(({ flaw }) => flaw),
-      ...Array.from(this.#voters.values(), (tests) => tests.certificateFlaw(now)),
+      this.#files?.failure ?? null,
+      ...ends.map((end) => certificateFailure(end, now.wall)),
+      ...this.#routines.map(({ failure }) => failure),
+      ...Array.from(this.#voters.values(), (tests) => tests.certificateFailure(now)),
     ];
     const doubts = [
       isSuspected && !doesDiskHang ? hang("a flush has not ended yet") : null,
@@ -161,14 +166,14 @@ export class SelfTest {
     ];
     const lateness = this.#ports.lateLoop?.lateness;
     return {
-      flaws: flaws.filter((flaw) => flaw !== null),
+      failures: failures.filter((failure) => failure !== null),
       doubts: doubts.filter((doubt) => doubt !== null),
       mute: [...this.#voters].filter(([, { isMute }]) => isMute).map(([sid]) => sid),
       ...lateness && { lateness },
     };
   }
 
-  /** Repeats the tests whose results are older. The outlook has doubts until they have ended. */
+  /** Repeats the tests whose results are older. The report has doubts until they have ended. */
   renew(ageMs: Millis): void {
     this.#followMembership();
     const since = this.#clock.now().mono - ageMs;
@@ -212,32 +217,37 @@ export class SelfTest {
     for (const sid of sids) this.#voters.set(sid, member.newTests(sid, this.#ports.newClock));
   }
 
-  /** Logs each flaw when it comes and when it goes. */
+  /** Logs each failure when it comes and when it goes. */
   #tell(): void {
     const { note } = this.#ports;
-    const found = new Map(this.outlook.flaws.map((flaw) => [`${flaw.code} ${flaw.other}`, flaw]));
-    for (const [key, flaw] of found) {
+    const found = new Map(
+      this.report.failures.map((failure) => [`${failure.code} ${failure.other}`, failure]),
+    );
+    for (const [key, failure] of found) {
       if (this.#told.has(key)) continue;
       note("warn", "peer", "a self-test has found a fault", {
-        code: flaw.code,
-        why: flawText(flaw),
+        code: failure.code,
+        why: failureText(failure),
       });
     }
-    for (const [key, flaw] of this.#told) {
+    for (const [key, failure] of this.#told) {
       if (found.has(key)) continue;
-      note("info", "peer", "a fault is gone", { code: flaw.code, was: flawText(flaw) });
+      note("info", "peer", "a fault is gone", { code: failure.code, was: failureText(failure) });
     }
     this.#told = found;
   }
 }
 
-function instantTest(code: Flaw["code"], problem: () => string | null): Test {
+function instantTest(code: SelfTestFailure["code"], problem: () => string | null): Test {
   return testOf(code, (done) => done(problem()));
 }
 
-function testOf(code: Flaw["code"], look: (done: (why: string | null) => void) => void): Test {
+function testOf(
+  code: SelfTestFailure["code"],
+  look: (done: (why: string | null) => void) => void,
+): Test {
   const about = { code, other: null };
   const run: Test["run"] = (done) =>
-    look((why) => done({ flaw: why === null ? null : { ...about, why } }));
+    look((why) => done({ failure: why === null ? null : { ...about, why } }));
   return { about, run };
 }

@@ -15,10 +15,10 @@ export interface Followers {
 export function whyStay(own: Sid, { sids, isQuorum }: Followers, tests: SelfTest): string | null {
   if (!isQuorum(new Set(sids))) return "the others are not a quorum";
   tests.renewEverywhere();
-  const { flaws, doubts } = tests.outlook;
-  const reports = new Map([[own, [...flaws, ...doubts]]]);
-  for (const [sid, { outlook }] of tests.voters) {
-    if (outlook !== null) reports.set(sid, [...outlook.flaws, ...outlook.doubts]);
+  const { failures, doubts } = tests.report;
+  const reports = new Map([[own, [...failures, ...doubts]]]);
+  for (const [sid, { report }] of tests.voters) {
+    if (report !== null) reports.set(sid, [...report.failures, ...report.doubts]);
   }
   // Without our own answer, what a follower has told may be old.
   const unknown = sids.filter((sid) => doubts.some(({ other }) => other === sid));

@@ -3,10 +3,10 @@
 //
 // On the election port, a member's own sid would replace its link (quorum.md 1.3), and silence would
 // block Java's listener. So we greet as an observer without an id (quorum.md 1.2). Java then logs
-// three lines and closes. A zkpeer answers with its outlook. If no answer comes, we close.
+// three lines and closes. A zkpeer answers with its self-test report. If no answer comes, we close.
 
 import { concat } from "@std/bytes";
-import { type Outlook, outlookIn } from "../../admin/outlook.ts";
+import { type SelfTestReport, selfTestReportIn } from "../../admin/self_test_report.ts";
 import { type Address, addressText } from "../../../base/address.ts";
 import type { CertificateLife } from "../../../base/certificate_life.ts";
 import { Fault } from "../../../base/errors.ts";
@@ -38,7 +38,7 @@ export interface ConnectionTestResult {
   readonly fault: Fault | null;
   /** The other member has seen the connection, and may have logged it. */
   readonly isSeen: boolean;
-  readonly outlook: Outlook | null;
+  readonly report: SelfTestReport | null;
   readonly certificateLives: readonly CertificateLife[];
   /** Those that its line in the membership lacks. Only a zkpeer tells them. */
   readonly clientPorts: readonly Address[];
@@ -51,7 +51,7 @@ export type ConnectionTest = (
   done: (result: ConnectionTestResult) => void,
 ) => Closable;
 
-const UNSEEN = { isSeen: false, outlook: null, certificateLives: [], clientPorts: [] } as const;
+const UNSEEN = { isSeen: false, report: null, certificateLives: [], clientPorts: [] } as const;
 
 export const testElectionPort: ConnectionTest = (ports, to, within, done) => {
   let step = ports.network.dial(to, within, (link) => {
@@ -60,11 +60,11 @@ export const testElectionPort: ConnectionTest = (ports, to, within, done) => {
       return done({ ...UNSEEN, fault: link, isSeen: link.detail.isHandshake === true });
     }
     const over = (fault: Fault | null, answer: string): void => {
-      const outlook = outlookIn(answer);
+      const report = selfTestReportIn(answer);
       done({
-        fault: outlook === null ? fault : null,
+        fault: report === null ? fault : null,
         isSeen: true,
-        outlook,
+        report,
         certificateLives: link.certificateLives ?? [],
         clientPorts: clientPortsIn(answer, to.host),
       });

@@ -1,6 +1,10 @@
 // Keeps testing the way to one other voter, and remembers what that voter has told.
 
-import { certificateFlaw, type Flaw, type Outlook } from "../../admin/outlook.ts";
+import {
+  certificateFailure,
+  type SelfTestFailure,
+  type SelfTestReport,
+} from "../../admin/self_test_report.ts";
 import type { Address } from "../../../base/address.ts";
 import type { CertificateLife } from "../../../base/certificate_life.ts";
 import { plainReason } from "../../../base/errors.ts";
@@ -32,7 +36,7 @@ export class VoterTests {
   /** The test of the election port comes first. */
   readonly routines: readonly Routine[];
   /** Its latest answer; null if it gave none. */
-  outlook: Outlook | null = null;
+  report: SelfTestReport | null = null;
   /** It has accepted the latest test without an answer. */
   isMute = false;
   readonly #sid: Sid;
@@ -56,9 +60,9 @@ export class VoterTests {
   }
 
   /** A member that tests itself warns of its own certificate. */
-  certificateFlaw({ wall }: Instant): Flaw | null {
+  certificateFailure({ wall }: Instant): SelfTestFailure | null {
     if (this.#answers) return null;
-    return certificateFlaw({ use: "members", lives: this.#certificateLives }, wall, this.#sid);
+    return certificateFailure({ use: "members", lives: this.#certificateLives }, wall, this.#sid);
   }
 
   /** It looks for a leader. It may have just started, as another program or with new keys. */
@@ -68,40 +72,40 @@ export class VoterTests {
     for (const routine of this.routines) routine.outdate();
   }
 
-  /** Gets an outlook without doubts, for which it has repeated its tests after `since`. */
+  /** Gets a report without doubts, for which it has repeated its tests after `since`. */
   consult(since: Millis, now: Millis): void {
     const [routine] = this.routines;
-    if (this.outlook === null || routine.doubt !== null) return;
+    if (this.report === null || routine.doubt !== null) return;
     this.#consults = this.#consultedAt < since;
-    if (this.#consults || this.outlook.doubts.length > 0) routine.renew(now);
+    if (this.#consults || this.report.doubts.length > 0) routine.renew(now);
   }
 
-  #within(failures: number): Millis {
-    return FIRST_TRIES[failures] ?? Math.max(this.#place.connectTimeoutMs, ...FIRST_TRIES);
+  #within(failedRuns: number): Millis {
+    return FIRST_TRIES[failedRuns] ?? Math.max(this.#place.connectTimeoutMs, ...FIRST_TRIES);
   }
 
   #electionTest(): Test {
     const about = { code: "election-port-unreachable", other: this.#sid } as const;
-    const run: Test["run"] = (done, failures) => {
-      const [to, within] = [this.#place.election(), this.#within(failures)];
-      if (to.length === 0) return done({ flaw: null });
+    const run: Test["run"] = (done, failedRuns) => {
+      const [to, within] = [this.#place.election(), this.#within(failedRuns)];
+      if (to.length === 0) return done({ failure: null });
       const ports = { ...this.#ports, consults: this.#consults && this.#answers };
       this.#consults = false;
       const began = this.#clock.now().mono;
       return testAnyAddress(testElectionPort, ports, to, within, (result) => {
-        const { fault, isSeen, outlook } = result;
-        this.outlook = outlook;
-        if (ports.consults && outlook !== null) this.#consultedAt = began;
-        this.isMute = fault === null && outlook === null;
-        this.#answers ||= outlook !== null;
+        const { fault, isSeen, report } = result;
+        this.report = report;
+        if (ports.consults && report !== null) this.#consultedAt = began;
+        this.isMute = fault === null && report === null;
+        this.#answers ||= report !== null;
         this.#certificateLives = result.certificateLives;
         const why = fault !== null
           ? plainReason(fault)
           : this.isMute && this.#answers
           ? "it closes the connection at once; its log has the reason"
           : null;
-        const restMs = isSeen && outlook === null ? REST : EVERY;
-        done({ flaw: why === null ? null : { ...about, why }, restMs });
+        const restMs = isSeen && report === null ? REST : EVERY;
+        done({ failure: why === null ? null : { ...about, why }, restMs });
       });
     };
     return { about, run };
@@ -109,11 +113,11 @@ export class VoterTests {
 
   #quorumTest(): Test {
     const about = { code: "quorum-port-unreachable", other: this.#sid } as const;
-    const run: Test["run"] = (done, failures) => {
-      const [to, within] = [this.#place.quorum(), this.#within(failures)];
-      if (to.length === 0) return done({ flaw: null });
+    const run: Test["run"] = (done, failedRuns) => {
+      const [to, within] = [this.#place.quorum(), this.#within(failedRuns)];
+      if (to.length === 0) return done({ failure: null });
       return testAnyAddress(testQuorumPort, this.#ports, to, within, ({ fault }) => {
-        done({ flaw: fault && { ...about, why: plainReason(fault) } });
+        done({ failure: fault && { ...about, why: plainReason(fault) } });
       });
     };
     return { about, run };

@@ -31,7 +31,7 @@ export function headlines(facts: CaptureFacts): [shown: Finding[], rest: string]
 }
 
 /** Why the file as a whole cannot be decoded, and what to do; empty if it can. */
-export function flawOf({ packets, skipped, lost, backwards = 0 }: CaptureFacts): string {
+export function problemOf({ packets, skipped, lost, backwards = 0 }: CaptureFacts): string {
   if (packets > 0 && [...skipped.values()].reduce((sum, count) => sum + count, 0) >= packets) {
     const advice = skipped.has("not ip")
       ? "; capture where no ERSPAN, MPLS or the like wraps them"
@@ -48,18 +48,18 @@ export function flawOf({ packets, skipped, lost, backwards = 0 }: CaptureFacts):
 
 /** All that could not be read, as one clause; empty if nothing was lost. */
 export function lossOf(facts: CaptureFacts): string {
-  const flaw = flawOf(facts);
+  const problem = problemOf(facts);
   const { encrypted, lost, isPartial, skipped, messages } = facts;
   const unreadable = facts.unreadable + (facts.unrecognised ?? 0);
   const isUnread = messages === 0
-    ? flaw === "" && skipped.size > 0
+    ? problem === "" && skipped.size > 0
     : UNREAD.some((why) => skipped.has(why));
   return [
-    flaw,
+    problem,
     isPartial && "only a part of the capture could be read",
     encrypted > 0 && "connections with TLS could not be read",
     isUnread && `packets were passed over: ${skippedText(skipped)}`,
-    lost > 0 && flaw === "" && `the capture lacks ${counted(lost, "byte")}`,
+    lost > 0 && problem === "" && `the capture lacks ${counted(lost, "byte")}`,
     unreadable > 0 && `${counted(unreadable, "byte")} could not be read as messages`,
     facts.isStatePartial &&
     "the capture names more znodes or longer paths than the tables of state can follow",
@@ -75,7 +75,7 @@ export function lossLine(facts: CaptureFacts): string {
 function verdictOf(facts: CaptureFacts): string {
   const { messages, hasQuorum, isPartial } = facts;
   const loss = lossOf(facts);
-  if (flawOf(facts) !== "") return loss;
+  if (problemOf(facts) !== "") return loss;
   if (messages === 0 && !isPartial) {
     return `no findings: the capture has no ZooKeeper messages${loss && `; ${loss}`}`;
   }

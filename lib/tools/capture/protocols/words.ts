@@ -24,7 +24,7 @@ export const words: ProtocolDefinition = {
     const word = String.fromCharCode(...bytes.subarray(start, start + 4));
     const isAlone = end - start === 4 || bytes[start + 4] === LF || bytes[start + 4] === CR ||
       (word === "stmk" && end - start <= STMK_SIZE) ||
-      (word === "srvr" && end - start === STMK_SIZE); // with a request for the outlook
+      (word === "srvr" && end - start === STMK_SIZE); // with a request for the self-test report
     return WORDS.has(word) && isAlone ? { role: "client", why: `the word ${word}` } : null;
   },
   lone: {

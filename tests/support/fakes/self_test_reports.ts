@@ -6,14 +6,14 @@ import { unknownMember } from "../../../lib/tools/remote/probe.ts";
 const WAYS = { election: "election-port-unreachable", quorum: "quorum-port-unreachable" };
 
 /** "disk-fails" is about the member itself, "election 2" and "quorum 2" about the way to member 2. */
-export function flaw(text: string) {
+export function failure(text: string) {
   const [code, other] = text.split(" ");
   return { code: WAYS[code] ?? code, other: other === undefined ? null : BigInt(other), why: code };
 }
 
-export const outlook = ({ flaws = [], doubts = [], mute = [] } = {}) => ({
-  flaws: flaws.map(flaw),
-  doubts: doubts.map(flaw),
+export const selfTestReport = ({ failures = [], doubts = [], mute = [] } = {}) => ({
+  failures: failures.map(failure),
+  doubts: doubts.map(failure),
   mute,
 });
 

@@ -2,17 +2,17 @@
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { outlookLine } from "../../lib/server/admin/outlook.ts";
-import { outlookRequest } from "../../lib/server/admin/outlook_request.ts";
-import { withOutlooks } from "../../lib/tools/remote/outlooks.ts";
-import { outlook, seenMember } from "../support/fakes/outlooks.ts";
+import { selfTestLine } from "../../lib/server/admin/self_test_report.ts";
+import { selfTestRequest } from "../../lib/server/admin/self_test_request.ts";
+import { withSelfTestReports } from "../../lib/tools/remote/self_test_reports.ts";
+import { seenMember, selfTestReport } from "../support/fakes/self_test_reports.ts";
 import { FakeTime } from "../support/fakes/time.ts";
 
-const REQUESTS = { [outlookRequest(30_000)]: "repeat", [outlookRequest(null)]: "tell" };
+const REQUESTS = { [selfTestRequest(30_000)]: "repeat", [selfTestRequest(null)]: "tell" };
 const BARE = "Mode: follower\n";
-const tells = (told, head = BARE) => head + outlookLine(outlook(told));
+const tells = (told, head = BARE) => head + selfTestLine(selfTestReport(told));
 const [PASSED, OPEN] = [tells(), tells({ doubts: ["few-handles"] })];
-const FAILED = tells({ flaws: ["few-handles"] });
+const FAILED = tells({ failures: ["few-handles"] });
 const SLOW = { state: "slow", why: "" };
 
 describe("a look with 200 ms for tests", () => {
@@ -21,7 +21,7 @@ describe("a look with 200 ms for tests", () => {
     ["does not ask Java", "java", [], "", null],
     ["does not ask a member that is down", "unreachable", [], "", null],
     ["asks a zkpeer once", "zkpeer", [PASSED], "repeat", ""],
-    ["waits for an open test", "zkpeer", [OPEN, FAILED], "repeat tell", "flaws few-handles"],
+    ["waits for an open test", "zkpeer", [OPEN, FAILED], "repeat tell", "failures few-handles"],
     [
       "keeps a doubt when its time is over",
       "zkpeer",
@@ -52,13 +52,13 @@ describe("a look with 200 ms for tests", () => {
       "doubts disk-fails",
     ],
     [
-      "takes only the flaws of a member that looks",
+      "takes only the failures of a member that looks",
       "looking",
       [
-        tells({ flaws: ["port-closed"], doubts: ["few-handles"] }, ""),
+        tells({ failures: ["port-closed"], doubts: ["few-handles"] }, ""),
       ],
       "tell",
-      "flaws port-closed",
+      "failures port-closed",
     ],
     ["has nothing from a silent member that looks", "looking", [SLOW], "tell", null],
   ];
@@ -75,11 +75,13 @@ describe("a look with 200 ms for tests", () => {
       });
       member.facts.isZkpeer = kind === "zkpeer";
       const rows = [member, seenMember(2, "follower")];
-      const [{ outlook }] = await time.finish(
-        withOutlooks(time, rows, 30_000, () => 200 - time.now),
+      const [{ selfTestReport }] = await time.finish(
+        withSelfTestReports(time, rows, 30_000, () => 200 - time.now),
       );
-      const found = outlook &&
-        ["flaws", "doubts"].flatMap((key) => outlook[key].map(({ code }) => `${key} ${code}`))
+      const found = selfTestReport &&
+        ["failures", "doubts"].flatMap((key) =>
+          selfTestReport[key].map(({ code }) => `${key} ${code}`)
+        )
           .join();
       assert.deepEqual([asked.join(" "), found], [requests, wanted]);
     });

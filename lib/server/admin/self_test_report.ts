@@ -24,24 +24,24 @@ const BETWEEN = ["election-port-unreachable", "quorum-port-unreachable"] as cons
 /** These do not hinder the next election. */
 const WARNING = ["certificate-ends", "certificate-not-loaded"] as const;
 
-export type FlawCode = (typeof DISABLING | typeof BETWEEN | typeof WARNING)[number];
+export type SelfTestCode = (typeof DISABLING | typeof BETWEEN | typeof WARNING)[number];
 
-export interface Flaw {
-  readonly code: FlawCode;
+export interface SelfTestFailure {
+  readonly code: SelfTestCode;
   /** The member that it is about; null: the server that reports it. */
   readonly other: Sid | null;
   /** Anybody may read it, so it names no file. */
   readonly why: string;
 }
 
-export interface Outlook {
+export interface SelfTestReport {
   /** Each was found several times in a row. */
-  readonly flaws: readonly Flaw[];
+  readonly failures: readonly SelfTestFailure[];
   /** What tests may find that were asked for, take long, or have just failed once. */
-  readonly doubts: readonly Flaw[];
+  readonly doubts: readonly SelfTestFailure[];
   /** The voters that accept a test of their election port without an answer, as Java does. */
   readonly mute: readonly Sid[];
-  /** Absent while its event loop is on time. It is no flaw: such a member can still vote and lead. */
+  /** Absent while its event loop is on time. A late member can still vote and lead. */
   readonly lateness?: Lateness;
 }
 
@@ -61,11 +61,13 @@ export const LATENESS_ADVICE: Readonly<Record<Lateness["cause"], string>> = {
     "check whether its machine is overloaded or swaps, or something has stopped the process",
 };
 
-export const isGrave = (code: FlawCode): boolean => DISABLING.some((one) => one === code);
+export const isGrave = (code: SelfTestCode): boolean => DISABLING.some((one) => one === code);
 
-export const isDisabling = ({ code, other }: Flaw): boolean => other === null && isGrave(code);
+export const isDisabling = ({ code, other }: SelfTestFailure): boolean =>
+  other === null && isGrave(code);
 
-export const isBetween = ({ code }: Flaw): boolean => BETWEEN.some((one) => one === code);
+export const isBetween = ({ code }: SelfTestFailure): boolean =>
+  BETWEEN.some((one) => one === code);
 
 const DAY: Millis = 86_400_000;
 /** Three months, however an authority counts them. */
@@ -81,11 +83,11 @@ function warningSpan({ beginsAt, endsAt }: CertificateLife): Millis {
 }
 
 /** `other` has shown the certificate; null: it is the server's own. */
-export function certificateFlaw(
+export function certificateFailure(
   { use, lives }: { readonly use: string; readonly lives: readonly CertificateLife[] },
   wall: Millis,
   other: Sid | null = null,
-): Flaw | null {
+): SelfTestFailure | null {
   const [first] = lives.filter((life) => life.endsAt - wall <= warningSpan(life))
     .sort((a, b) => a.endsAt - b.endsAt);
   if (first === undefined) return null;
@@ -98,8 +100,8 @@ export function certificateFlaw(
   };
 }
 
-/** A flaw from the view of the server that has found it. */
-export function flawText({ code, other, why }: Flaw): string {
+/** A failure from the view of the server that has found it. */
+export function failureText({ code, other, why }: SelfTestFailure): string {
   if (other === null) return why;
   if (!isBetween({ code, other, why })) return `member ${other}: ${why}`;
   const port = code === "election-port-unreachable" ? "election" : "quorum";
@@ -107,12 +109,12 @@ export function flawText({ code, other, why }: Flaw): string {
 }
 
 /** The gauges that the shipped alerts read. */
-export function outlookGauges({ flaws }: Outlook): [string, number][] {
-  const count = (is: (flaw: Flaw) => boolean): number => flaws.filter(is).length;
+export function selfTestGauges({ failures }: SelfTestReport): [string, number][] {
+  const count = (is: (failure: SelfTestFailure) => boolean): number => failures.filter(is).length;
   return [
     ["self_test_failures", count(isDisabling)],
     ["self_test_unreachable_ports", count(isBetween)],
-    ["self_test_warnings", count((flaw) => !isDisabling(flaw) && !isBetween(flaw))],
+    ["self_test_warnings", count((failure) => !isDisabling(failure) && !isBetween(failure))],
   ];
 }
 
@@ -122,28 +124,33 @@ const LABEL = "Outlook: ";
 const SID = z.pipe(z.string().check(z.regex(/^-?\d{1,19}$/)), z.transform((text) => BigInt(text)));
 /** A code of a later release counts as a failure. */
 const CODE = z.catch(z.enum([...DISABLING, ...BETWEEN, ...WARNING]), "disk-fails");
-const FLAWS = z.array(z.object({ code: CODE, other: z.nullable(SID), why: z.string() }));
+const FAILURES = z.array(z.object({ code: CODE, other: z.nullable(SID), why: z.string() }));
 const CAUSE = z.catch(z.enum(CAUSES), "held-up");
 const LATENESS = z.object({ isLasting: z.boolean(), cause: CAUSE, why: z.string() });
-const OUTLOOK = z.object({
-  flaws: FLAWS,
-  doubts: FLAWS,
+const REPORT = z.object({
+  flaws: FAILURES,
+  doubts: FAILURES,
   mute: z.array(SID),
   lateness: z.optional(LATENESS),
 });
 
-export const outlookLine = (outlook: Outlook): string =>
+/** On the wire, the failures have the key `flaws`, which members of other releases read. */
+export const selfTestLine = ({ failures, ...rest }: SelfTestReport): string =>
   `${LABEL}${
-    JSON.stringify(outlook, (_, value) => typeof value === "bigint" ? `${value}` : value)
+    JSON.stringify({ flaws: failures, ...rest }, (_, value) =>
+      typeof value === "bigint" ? `${value}` : value)
   }\n`;
 
 /** Null if the text has no such line. */
-export function outlookIn(text: string): Outlook | null {
+export function selfTestReportIn(text: string): SelfTestReport | null {
   const line = text.split("\n").find((line) => line.startsWith(LABEL));
-  return line === undefined ? null : readJson(OUTLOOK, line.slice(LABEL.length)) ?? null;
+  const read = line === undefined ? null : readJson(REPORT, line.slice(LABEL.length)) ?? null;
+  if (read === null) return null;
+  const { flaws, ...rest } = read;
+  return { failures: flaws, ...rest };
 }
 
-/** This line travels with the outlook, because members on one host have different ports. */
+/** This line travels with the report, because members on one host have different ports. */
 export const adminPortLine = (port: number | null): string => `Admin port: ${port ?? 0}\n`;
 
 /** 0: the server has no AdminServer. Null: the text has no such line. */

@@ -2,8 +2,8 @@
 
 import type { Millis } from "../../base/time.ts";
 import { lostHistoriesIn } from "../../server/admin/lost_history.ts";
-import { type Outlook, outlookIn } from "../../server/admin/outlook.ts";
-import { outlookRequest } from "../../server/admin/outlook_request.ts";
+import { type SelfTestReport, selfTestReportIn } from "../../server/admin/self_test_report.ts";
+import { selfTestRequest } from "../../server/admin/self_test_request.ts";
 import { processReportIn } from "../../server/admin/process_report.ts";
 import { active, doubtsOf, type SeenMember } from "../../server/admin/ensemble_view.ts";
 import { treeReportIn } from "../../server/admin/tree_report.ts";
@@ -12,14 +12,14 @@ import { pause, type Remote } from "./remote.ts";
 
 const POLL_MS: Millis = 100;
 
-const UNTOLD: Outlook = {
-  flaws: [],
+const UNTOLD: SelfTestReport = {
+  failures: [],
   doubts: [{ code: "disk-fails", other: null, why: "it has not told the results of its tests" }],
   mute: [],
 };
 
-/** Adds the outlooks. While `left` has time, it asks again until no doubt remains. */
-export async function withOutlooks<Row extends SeenMember & { readonly probe: Probe }>(
+/** Adds the self-test reports. While `left` has time, it asks again until no doubt remains. */
+export async function withSelfTestReports<Row extends SeenMember & { readonly probe: Probe }>(
   remote: Remote,
   rows: readonly Row[],
   ageMs: Millis | null,
@@ -27,7 +27,7 @@ export async function withOutlooks<Row extends SeenMember & { readonly probe: Pr
 ): Promise<Row[]> {
   const ask = async (row: Row, age: Millis | null) => ({
     ...row,
-    ...await outlookOf(row.probe, age),
+    ...await selfTestReportOf(row.probe, age),
   });
   let found = await Promise.all(rows.map(async (row) => {
     if (row.facts.state === "looking") return { ...row, ...await askOutsider(row.probe) };
@@ -37,20 +37,25 @@ export async function withOutlooks<Row extends SeenMember & { readonly probe: Pr
   while (found.some(isOpen) && left() > 0) {
     await pause(remote, POLL_MS);
     found = await Promise.all(
-      found.map((row) => isOpen(row) ? ask(row, row.outlook === UNTOLD ? ageMs : null) : row),
+      found.map((row) =>
+        isOpen(row) ? ask(row, row.selfTestReport === UNTOLD ? ageMs : null) : row
+      ),
     );
   }
   return found;
 }
 
-/** The outlook is null if the server keeps answering without one. */
-export async function outlookOf(probe: Probe, ageMs: Millis | null): Promise<Partial<SeenMember>> {
+/** The self-test report is null if the server keeps answering without one. */
+export async function selfTestReportOf(
+  probe: Probe,
+  ageMs: Millis | null,
+): Promise<Partial<SeenMember>> {
   const answer = await askFor(probe, ageMs);
-  if (!/^Mode: /m.test(answer)) return { outlook: UNTOLD };
-  const outlook = outlookIn(answer);
-  if (outlook === null) return { outlook };
+  if (!/^Mode: /m.test(answer)) return { selfTestReport: UNTOLD };
+  const selfTestReport = selfTestReportIn(answer);
+  if (selfTestReport === null) return { selfTestReport };
   return {
-    outlook,
+    selfTestReport,
     tree: treeReportIn(answer),
     processReport: processReportIn(answer),
     lost: lostHistoriesIn(answer),
@@ -60,9 +65,9 @@ export async function outlookOf(probe: Probe, ageMs: Millis | null): Promise<Par
 /** This may explain why a member does not serve. It does not say whether it is a zkpeer. */
 async function askOutsider(probe: Probe): Promise<Partial<SeenMember>> {
   const text = await askFor(probe, null);
-  const outlook = outlookIn(text);
+  const selfTestReport = selfTestReportIn(text);
   return {
-    outlook: outlook && { ...outlook, doubts: [] },
+    selfTestReport: selfTestReport && { ...selfTestReport, doubts: [] },
     processReport: processReportIn(text),
     lost: lostHistoriesIn(text),
   };
@@ -72,10 +77,10 @@ async function askOutsider(probe: Probe): Promise<Partial<SeenMember>> {
 async function askFor(probe: Probe, ageMs: Millis | null): Promise<string> {
   for (let tries = 1;; tries++) {
     const place = { ...probe.place, admin: null };
-    const answer = await probe.ask(outlookRequest(ageMs), undefined, place);
+    const answer = await probe.ask(selfTestRequest(ageMs), undefined, place);
     if (typeof answer !== "string" && answer.state !== "looking") return "";
     const text = typeof answer === "string" ? answer : "";
-    // A server also answers without its outlook if the word has arrived before the rest.
-    if (tries === 3 || outlookIn(text) !== null) return text;
+    // A server also answers without its self-test report if the word has arrived before the rest.
+    if (tries === 3 || selfTestReportIn(text) !== null) return text;
   }
 }
