@@ -26,7 +26,7 @@ async function changesOf(settings, running) {
   const listeners = Object.entries({ 2181: HERE, ...running })
     .map(([port, host]) => ({ host, port: Number(port) }));
   return (await portChanges(config, listeners, []))
-    .map(([what, fate, weight]) => `${weight}: ${what}: ${fate}`);
+    .map(([what, consequence, weight]) => `${weight}: ${what}: ${consequence}`);
 }
 
 describe("a rehearsal compares the ports", () => {

@@ -35,5 +35,5 @@ export async function arrive(sim, node, bytes = connectRequest(), host = "10.0.2
   return client;
 }
 
-export const fates = (clients) =>
+export const outcomes = (clients) =>
   clients.map(({ session, closedAt }) => closedAt ? "closed" : session ? "served" : "waits");

@@ -12,7 +12,7 @@ import {
 } from "../../lib/server/peer/links/lobby.ts";
 import { FakeLink } from "../support/fakes/link.ts";
 import { held, TIMEOUT_MS } from "./held_clients.ts";
-import { arrive, connectRequest, fates } from "./arrival_story.ts";
+import { arrive, connectRequest, outcomes } from "./arrival_story.ts";
 
 /** The leader dies, and the next election lasts until the returned function is called. */
 async function longElection(sim) {
@@ -37,13 +37,13 @@ describe("a client that arrives during an election", () => {
       const moved = await arrive(sim, sim.others[0], connectRequest(TIMEOUT_MS, first.session));
       await sim.sleep(100);
       await (await longElection(sim))();
-      assert.deepEqual([fates([moved]), moved.session], [["served"], first.session]);
+      assert.deepEqual([outcomes([moved]), moved.session], [["served"], first.session]);
     }),
   );
 
-  for (const [size, fate] of [[GREETING_MAX, "served"], [GREETING_MAX + 1, "closed"]]) {
+  for (const [size, outcome] of [[GREETING_MAX, "served"], [GREETING_MAX + 1, "closed"]]) {
     it(
-      `is ${fate} if it has sent ${size} bytes before the leader's death was known`,
+      `is ${outcome} if it has sent ${size} bytes before the leader's death was known`,
       held(async (sim) => {
         const first = await arrive(sim, sim.leader);
         await sim.sleep(100);
@@ -54,7 +54,7 @@ describe("a client that arrives during an election", () => {
         const moved = await arrive(sim, sim.others[0], bytes);
         await sim.sleep(100);
         await (await longElection(sim))();
-        assert.deepEqual(fates([moved]), [fate]);
+        assert.deepEqual(outcomes([moved]), [outcome]);
       }),
     );
   }
@@ -67,7 +67,7 @@ describe("a client that arrives during an election", () => {
       await elect();
       client.link.write(connectRequest());
       await sim.sleep(100);
-      assert.deepEqual(fates([client]), ["served"]);
+      assert.deepEqual(outcomes([client]), ["served"]);
     }),
   );
 
@@ -85,9 +85,9 @@ describe("a client that arrives during an election", () => {
       const probe = await arrive(sim, node, new TextEncoder().encode("srvr"));
       await sim.sleep(10);
       assert.match(probe.got.toString(), /not currently serving/);
-      assert.deepEqual(fates(clients), ["served", "waits", "closed", "waits"]);
+      assert.deepEqual(outcomes(clients), ["served", "waits", "closed", "waits"]);
       await elect();
-      assert.deepEqual(fates(clients), ["served", "served", "closed", "served"]);
+      assert.deepEqual(outcomes(clients), ["served", "served", "closed", "served"]);
     }, { settings: { maxClientCnxns: "2" } }),
   );
 });
@@ -106,7 +106,7 @@ describe("a client that arrives without a leader is closed", () => {
         await longElection(sim);
         const client = await arrive(sim, sim.others[0], bytes);
         await sim.sleep(10);
-        assert.deepEqual(fates([client]), ["closed"]);
+        assert.deepEqual(outcomes([client]), ["closed"]);
       }, options),
     );
   }
@@ -119,7 +119,7 @@ describe("a client that arrives without a leader is closed", () => {
       await sim.sleep(10);
       const client = await arrive(sim, sim.leader);
       await sim.sleep(10);
-      assert.deepEqual(fates([client]), ["closed"]);
+      assert.deepEqual(outcomes([client]), ["closed"]);
     }),
   );
 
@@ -131,7 +131,7 @@ describe("a client that arrives without a leader is closed", () => {
       await sim.until(() => node.peer.server === null);
       const client = await arrive(sim, node);
       await sim.sleep(50);
-      assert.deepEqual(fates([client]), ["waits"]);
+      assert.deepEqual(outcomes([client]), ["waits"]);
       rejoin();
       await sim.until(() => client.closedAt !== null, 1500);
     }),

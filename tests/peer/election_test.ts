@@ -293,9 +293,9 @@ describe("an election port and unknown servers", () => {
   it("closes a refused link completely, even if the other side does not", () => {
     const { port, come } = standing();
     const silent = Array.from({ length: 70 }, come);
-    const fates = silent.map(({ state }) => state);
-    assert.deepEqual(fates.slice(0, 6), new Array(6).fill("destroyed"));
-    assert.deepEqual(fates.slice(6), new Array(64).fill("open"));
+    const states = silent.map(({ state }) => state);
+    assert.deepEqual(states.slice(0, 6), new Array(6).fill("destroyed"));
+    assert.deepEqual(states.slice(6), new Array(64).fill("open"));
     const out = new Output();
     writeInitialMessage(out, { sid: 2n, version: 0n, addresses: [] });
     const impostor = come();

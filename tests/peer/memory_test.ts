@@ -83,9 +83,9 @@ describe("an ensemble with little memory", () => {
   }
 
   for (const hasRoom of [true, false]) {
-    const fate = hasRoom ? "moves on to a member with room" : "loses its lock if none has room";
+    const outcome = hasRoom ? "moves on to a member with room" : "loses its lock if none has room";
     it(
-      `refuses the watches of a client, which ${fate}`,
+      `refuses the watches of a client, which ${outcome}`,
       simulated(async (sim) => {
         const zk = sim.client();
         await zk.create("/lock", null, { ephemeral: true });

@@ -249,14 +249,17 @@ describe("a connection at the end of a role", () => {
     ["more pings than are read", [Buffer.concat(Array(100_000).fill(PING))], 100_000],
     ["the beginning of a request", [PING.subarray(0, 6)], 0],
   ];
-  for (const [what, frames, answered, fate = "kept"] of UNREAD) {
-    it(`is ${fate} by an observer of a follower if it has sent ${what} meanwhile`, () => {
+  for (const [what, frames, answered, outcome = "kept"] of UNREAD) {
+    it(`is ${outcome} by an observer of a follower if it has sent ${what} meanwhile`, () => {
       const learner = new FakeLearner("observer");
       const client = learner.connect();
       const meanwhile = () => frames.forEach((one) => learner.server.bytes(client.conn, one));
       assert.deepEqual(changeRole(learner, { meanwhile, hidesMoves: true }).forwarded, []);
       endTurn(learner);
-      assert.deepEqual([client.isClosed, client.take().length], [fate === "closed", 20 * answered]);
+      assert.deepEqual([client.isClosed, client.take().length], [
+        outcome === "closed",
+        20 * answered,
+      ]);
     });
   }
 

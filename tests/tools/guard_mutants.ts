@@ -1597,8 +1597,8 @@ export const GUARD_MUTANTS = rows<string>(
   [
     "an undo repeats a multi whose items were consumed",
     "tools/undo/unanswered.ts",
-    'if (unanswered === null || fate === "not applied") return;',
-    "if (unanswered === null || fate) return;",
+    'if (unanswered === null || outcome === "not applied") return;',
+    "if (unanswered === null || outcome) return;",
     "system/undo/simulated",
   ],
   [

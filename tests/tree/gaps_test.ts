@@ -43,11 +43,11 @@ for (const seed of [1, 2, 3]) {
         create(path, filled(sizes.get(path), path));
       }
       for (const path of sizes.keys()) {
-        const fate = dice.below(path.startsWith(`/${round}-`) ? 20 : 2);
-        if (fate === 1) {
+        const choice = dice.below(path.startsWith(`/${round}-`) ? 20 : 2);
+        if (choice === 1) {
           sizes.set(path, dice.below(sizes.get(path)));
           store.setData(store.find(path), filled(sizes.get(path), path));
-        } else if (fate > 1) {
+        } else if (choice > 1) {
           sizes.delete(path);
           remove(path);
         }

@@ -173,8 +173,8 @@ class Terminal {
     const { bold, dim } = coloursFor(this.#io, "stdout");
     const connect = this.#members.map(({ clientPort }) => `${HOST}:${clientPort}`).join(",");
     stdout.write(`connect to  ${bold(connect)}\n`);
-    const fate = this.#isKept ? "" : dim("  (removed at the end; use --dir to keep it)");
-    stdout.write(`data, logs  ${this.#plan.dir}${fate}\n`);
+    const remark = this.#isKept ? "" : dim("  (removed at the end; use --dir to keep it)");
+    stdout.write(`data, logs  ${this.#plan.dir}${remark}\n`);
     stdout.write(`${dim("Ctrl-C ends all members")}\n\n`);
   }
 

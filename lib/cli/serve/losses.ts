@@ -24,7 +24,7 @@ const LOGS = "its rolling files and levels have no effect; use --log-file or ZOO
 /** How bad a loss is, the worst first. Apache's own scripts give every server the routine ones. */
 const WEIGHTS = ["opens", "security", "setting", "tool", "routine"] as const;
 export type Weight = (typeof WEIGHTS)[number];
-export type Loss = readonly [what: string, fate: string, weight: Weight];
+export type Loss = readonly [what: string, consequence: string, weight: Weight];
 
 /** The part of a flag that is shown, and what becomes of it. */
 const FLAGS: readonly (readonly [RegExp, string, Weight])[] = [
@@ -72,12 +72,14 @@ export function lossesOf(
   const unread = (what: string): void => lose(what, UNREAD, "security");
   const running = pid === null ? [] : (isJava ? argumentsOf : flagsOfZkpeer)(pid, unread);
   for (const word of [...running, ...flags.words]) {
-    for (const [pattern, fate, weight] of FLAGS) {
+    for (const [pattern, consequence, weight] of FLAGS) {
       const part = pattern.exec(word)?.[0];
-      if (part !== undefined) lose(part, fate, weight);
+      if (part !== undefined) lose(part, consequence, weight);
     }
   }
-  for (const [name, fate] of VARIABLES) if (flags.variables.get(name)) lose(name, fate, "tool");
+  for (const [name, consequence] of VARIABLES) {
+    if (flags.variables.get(name)) lose(name, consequence, "tool");
+  }
   for (const name of LOG_SETTINGS) {
     if (configPath === null || !existsSync(join(dirname(configPath), name))) continue;
     lose(name, LOGS, "routine");
@@ -121,7 +123,7 @@ export function lossesOf(
     .filter(([what], at, all) => all.findIndex(([other]) => other === what) === at);
 }
 
-export const isUnread = ([, fate]: Loss): boolean => fate === UNREAD;
+export const isUnread = ([, consequence]: Loss): boolean => consequence === UNREAD;
 
 export const worstFirst = (losses: readonly Loss[]): Loss[] =>
   losses.toSorted((a, b) => WEIGHTS.indexOf(a[2]) - WEIGHTS.indexOf(b[2]));

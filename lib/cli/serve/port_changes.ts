@@ -148,8 +148,9 @@ export async function portChanges(
         "setting",
       ]);
     } else if (its.port < firstChosen) {
-      const fate = "no key names this port; it may be that of JMX, of an agent, or of a lost flag";
-      changes.push([placeText(its), fate, "setting"]);
+      const consequence =
+        "no key names this port; it may be that of JMX, of an agent, or of a lost flag";
+      changes.push([placeText(its), consequence, "setting"]);
     } else changes.push([placeText(its), "the system chose this port, as for JMX", "routine"]);
   }
   return changes;

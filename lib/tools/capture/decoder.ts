@@ -332,9 +332,9 @@ export class Decoder implements TcpSink {
     if (conn.protocol === "client") this.#clientConnections += 1;
     this.#lost += conn.lost;
     this.#unreadable += conn.unreadable;
-    const fate = this.correlator.over(conn, this.#now);
+    const failure = this.correlator.over(conn, this.#now);
     this.#hosts.over(conn, why, time);
-    if (conn.bytes === 0 && conn.lost === 0 && fate === null) return;
+    if (conn.bytes === 0 && conn.lost === 0 && failure === null) return;
     this.state.tell({
       type: "connection",
       time: why === "end of capture" ? this.#now : time,
@@ -344,7 +344,7 @@ export class Decoder implements TcpSink {
       from: conn.client,
       to: conn.server,
       why,
-      fate,
+      fate: failure,
       messages: conn.messages,
       bytes: conn.bytes,
       lost: conn.lost,

@@ -21,13 +21,13 @@ export function* goneSince(
     const wasBack = live === "unreadable" || live.hasSameData;
     if (wasBack && canBeUsedUp(saved) && !now.has(saved)) yield [saved, true];
   }
-  const fate = unanswered && fateOf(unanswered, before, now);
-  if (unanswered === null || fate === "not applied") return;
-  for (const saved of unanswered.batch) if (!now.has(saved)) yield [saved, fate === "applied"];
+  const outcome = unanswered && outcomeOf(unanswered, before, now);
+  if (unanswered === null || outcome === "not applied") return;
+  for (const saved of unanswered.batch) if (!now.has(saved)) yield [saved, outcome === "applied"];
 }
 
-/** A multi is atomic, so one of its znodes can tell the fate of all. */
-function fateOf(
+/** A multi is atomic, so one of its znodes can tell the outcome of all. */
+function outcomeOf(
   { batch, raised }: Unanswered,
   before: LiveTree,
   now: LiveTree,

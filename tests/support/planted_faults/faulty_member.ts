@@ -36,21 +36,21 @@ import { within } from "../until.ts";
 const STOP_MS = 30_000;
 
 /** `cut`: the server closes the connection. `deaf`: it hears nothing on this port any more. */
-type Fate<T> = readonly T[] | "cut" | "deaf";
+type Delivery<T> = readonly T[] | "cut" | "deaf";
 
 /** Each function gets what the server hears or sends, and returns what takes its place. */
 export interface MemberFault {
-  readonly hears?: (packet: QuorumPacket) => Fate<QuorumPacket>;
+  readonly hears?: (packet: QuorumPacket) => Delivery<QuorumPacket>;
   /** `hear` gives the server a packet that nobody has sent. */
   readonly sends?: (
     packet: QuorumPacket,
     hear: (packet: QuorumPacket) => void,
-  ) => Fate<QuorumPacket>;
+  ) => Delivery<QuorumPacket>;
   /** Notifications without their length. */
-  readonly hearsVote?: (frame: Uint8Array) => Fate<Uint8Array>;
-  readonly sendsVote?: (frame: Uint8Array) => Fate<Uint8Array>;
-  readonly hearsGreeting?: (bytes: Uint8Array) => Fate<Uint8Array>;
-  readonly sendsGreeting?: (bytes: Uint8Array) => Fate<Uint8Array>;
+  readonly hearsVote?: (frame: Uint8Array) => Delivery<Uint8Array>;
+  readonly sendsVote?: (frame: Uint8Array) => Delivery<Uint8Array>;
+  readonly hearsGreeting?: (bytes: Uint8Array) => Delivery<Uint8Array>;
+  readonly sendsGreeting?: (bytes: Uint8Array) => Delivery<Uint8Array>;
   /** Everything on a quorum port, as it came. Then `hears` is not called. */
   readonly hearsBytes?: (bytes: Uint8Array) => Uint8Array;
   /** Whether a snapshot contains this node. */
@@ -84,13 +84,13 @@ export const vote =
 /** A fault in packets of one type. Null: the packet is lost. */
 export const packet = (
   type: PacketType,
-  change: (packet: QuorumPacket) => Fate<QuorumPacket> | Partial<QuorumPacket>,
+  change: (packet: QuorumPacket) => Delivery<QuorumPacket> | Partial<QuorumPacket>,
 ) =>
-(one: QuorumPacket): Fate<QuorumPacket> => {
+(one: QuorumPacket): Delivery<QuorumPacket> => {
   if (one.type !== type) return [one];
   const changed = change(one);
   return typeof changed === "string" || Array.isArray(changed)
-    ? changed as Fate<QuorumPacket>
+    ? changed as Delivery<QuorumPacket>
     : [{ ...one, ...changed }];
 };
 
@@ -245,8 +245,8 @@ abstract class FaultyLink implements Link {
   }
 
   /** What takes the place of these bytes, or null when the server closes the connection. */
-  protected abstract heard(bytes: Uint8Array): readonly Fate<Uint8Array>[];
-  protected abstract sent(bytes: Uint8Array): readonly Fate<Uint8Array>[];
+  protected abstract heard(bytes: Uint8Array): readonly Delivery<Uint8Array>[];
+  protected abstract sent(bytes: Uint8Array): readonly Delivery<Uint8Array>[];
 
   protected missesEnds(): boolean {
     return false;
@@ -285,18 +285,18 @@ abstract class FaultyLink implements Link {
     return true;
   }
 
-  #carry(fates: readonly Fate<Uint8Array>[], pass: (bytes: Uint8Array) => void): void {
-    for (const fate of fates) {
-      if (fate === "deaf") {
+  #carry(deliveries: readonly Delivery<Uint8Array>[], pass: (bytes: Uint8Array) => void): void {
+    for (const delivery of deliveries) {
+      if (delivery === "deaf") {
         this.#deaf.add(this.#kind);
         return;
       }
-      if (fate === "cut") {
+      if (delivery === "cut") {
         this.#link.destroy();
         this.#handler?.closed(null);
         return;
       }
-      for (const bytes of fate) pass(bytes.slice());
+      for (const bytes of delivery) pass(bytes.slice());
     }
   }
 
@@ -332,12 +332,12 @@ class FaultyElection extends FaultyLink {
     }, GREETING_MS).unref();
   }
 
-  protected heard(bytes: Uint8Array): readonly Fate<Uint8Array>[] {
+  protected heard(bytes: Uint8Array): readonly Delivery<Uint8Array>[] {
     const { hearsVote, hearsGreeting } = this.#fault;
     return this.#pass("in", bytes, this.#in, hearsVote, hearsGreeting);
   }
 
-  protected sent(bytes: Uint8Array): readonly Fate<Uint8Array>[] {
+  protected sent(bytes: Uint8Array): readonly Delivery<Uint8Array>[] {
     const { sendsVote, sendsGreeting } = this.#fault;
     return this.#pass("out", bytes, this.#out, sendsVote, sendsGreeting);
   }
@@ -346,25 +346,25 @@ class FaultyElection extends FaultyLink {
     way: "in" | "out",
     bytes: Uint8Array,
     frames: FrameSplitter,
-    onVote: ((frame: Uint8Array) => Fate<Uint8Array>) | undefined,
-    onGreeting: ((bytes: Uint8Array) => Fate<Uint8Array>) | undefined,
-  ): readonly Fate<Uint8Array>[] {
-    const fates: Fate<Uint8Array>[] = [];
+    onVote: ((frame: Uint8Array) => Delivery<Uint8Array>) | undefined,
+    onGreeting: ((bytes: Uint8Array) => Delivery<Uint8Array>) | undefined,
+  ): readonly Delivery<Uint8Array>[] {
+    const deliveries: Delivery<Uint8Array>[] = [];
     let rest = bytes;
     if (!this.#isGreeted[way]) {
       this.#isGreeted[way] = true;
       const size = sizeOfGreeting(bytes);
-      fates.push(onGreeting?.(bytes.subarray(0, size)) ?? [bytes.subarray(0, size)]);
+      deliveries.push(onGreeting?.(bytes.subarray(0, size)) ?? [bytes.subarray(0, size)]);
       rest = bytes.subarray(size);
     }
-    if (rest.length === 0) return fates;
-    if (onVote === undefined) return [...fates, [rest]];
+    if (rest.length === 0) return deliveries;
+    if (onVote === undefined) return [...deliveries, [rest]];
     frames.push(rest.slice());
     for (let frame = frames.next(); frame !== null; frame = frames.next()) {
-      const fate = onVote(frame.slice());
-      fates.push(typeof fate === "string" ? fate : fate.map(framed));
+      const delivery = onVote(frame.slice());
+      deliveries.push(typeof delivery === "string" ? delivery : delivery.map(framed));
     }
-    return fates;
+    return deliveries;
   }
 
   override end(): void {
@@ -396,7 +396,7 @@ class FaultyQuorum extends FaultyLink {
     this.#fault = fault;
   }
 
-  protected heard(bytes: Uint8Array): readonly Fate<Uint8Array>[] {
+  protected heard(bytes: Uint8Array): readonly Delivery<Uint8Array>[] {
     const { hears, hearsBytes } = this.#fault;
     if (hearsBytes !== undefined) return [[hearsBytes(bytes)]];
     return hears === undefined ? [[bytes]] : this.#pass(this.#in, bytes, hears);
@@ -413,7 +413,7 @@ class FaultyQuorum extends FaultyLink {
     if (this.#fault.keepsLearners !== true) super.destroy();
   }
 
-  protected sent(bytes: Uint8Array): readonly Fate<Uint8Array>[] {
+  protected sent(bytes: Uint8Array): readonly Delivery<Uint8Array>[] {
     const { sends, hasNode } = this.#fault;
     if (sends === undefined && hasNode === undefined) return [[bytes]];
     return this.#pass(this.#out, bytes, sends ?? ((one) => [one]));
@@ -423,23 +423,23 @@ class FaultyQuorum extends FaultyLink {
     reader: PacketReader,
     bytes: Uint8Array,
     change: NonNullable<MemberFault["sends"]>,
-  ): readonly Fate<Uint8Array>[] {
-    const fates: Fate<Uint8Array>[] = [];
+  ): readonly Delivery<Uint8Array>[] {
+    const deliveries: Delivery<Uint8Array>[] = [];
     reader.push(bytes.slice());
     for (;;) {
       if (reader.inSnapshot) {
         const part = reader.nextSnapshotPart();
-        if (part === null) return fates;
+        if (part === null) return deliveries;
         const isLost = part.kind === "node" &&
           this.#fault.hasNode?.(part.node.path ?? "") === false;
-        if (!isLost) fates.push([reader.taken.slice()]);
+        if (!isLost) deliveries.push([reader.taken.slice()]);
         continue;
       }
       const one = reader.next();
-      if (one === null) return fates;
+      if (one === null) return deliveries;
       if (one.type === PacketType.SNAP) reader.expectSnapshot();
-      const fate = change(one, (packet) => this.hear(packetBytes(packet)));
-      fates.push(typeof fate === "string" ? fate : fate.map(packetBytes));
+      const delivery = change(one, (packet) => this.hear(packetBytes(packet)));
+      deliveries.push(typeof delivery === "string" ? delivery : delivery.map(packetBytes));
     }
   }
 }

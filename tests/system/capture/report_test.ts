@@ -82,7 +82,7 @@ describe("failed connections", () => {
   }
   const html = report.page(facts);
 
-  it("are all counted, and some of each fate are listed", () => {
+  it("are all counted, and some of each kind are listed", () => {
     const data = dataOf(html);
     const listed = data.incidents.filter(({ type }) => type === "connection");
     assert.equal(listed.length, 500);

@@ -337,7 +337,7 @@ describe("the defaults in which Java is stricter", () => {
     const env = { SERVER_JVMFLAGS: flags };
     const { config } = loadConfig({ path: "cfg", readFile: (path) => files[path] ?? null, env });
     return changedDefaults(config, release, [], false).filter(([, , weight]) => weight === "opens")
-      .map(([, fate]) => fate.split(" ").at(-1));
+      .map(([, consequence]) => consequence.split(" ").at(-1));
   };
   for (const [release, lines, advice, flags] of ROWS) {
     const set = lines.replace(MEMBER, "TLS between members\n").trim().replaceAll("\n", ", ");

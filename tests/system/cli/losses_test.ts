@@ -30,14 +30,17 @@ it("a rehearsal lists the flags in the files and variables of a server", { skip 
       readFile: (path) => ({ cfg: text })[path] ?? null,
     });
     const losses = lossesOf(config, java.pid, false, fakeIo());
-    assert.deepEqual(losses.map(([what, fate]) => `${what}: ${fate.split("; ").at(-1)}`).sort(), [
-      "-Djdk.tls.server.protocols: with TLS, set ssl.enabledProtocols and ssl.quorum.enabledProtocols",
-      "-Djute.maxbuffer: add -Djute.maxbuffer to SERVER_JVMFLAGS",
-      "-Dzookeeper.sessionRequireClientSASLAuth: set sessionRequireClientSASLAuth in zoo.cfg",
-      "-Dzookeeper.superUser.1: set superUser.1 in zoo.cfg",
-      "-Dzookeeper.superUser.3: set superUser.3 in zoo.cfg",
-      "the arguments in gone: they cannot be read, so their flags were not compared",
-    ]);
+    assert.deepEqual(
+      losses.map(([what, consequence]) => `${what}: ${consequence.split("; ").at(-1)}`).sort(),
+      [
+        "-Djdk.tls.server.protocols: with TLS, set ssl.enabledProtocols and ssl.quorum.enabledProtocols",
+        "-Djute.maxbuffer: add -Djute.maxbuffer to SERVER_JVMFLAGS",
+        "-Dzookeeper.sessionRequireClientSASLAuth: set sessionRequireClientSASLAuth in zoo.cfg",
+        "-Dzookeeper.superUser.1: set superUser.1 in zoo.cfg",
+        "-Dzookeeper.superUser.3: set superUser.3 in zoo.cfg",
+        "the arguments in gone: they cannot be read, so their flags were not compared",
+      ],
+    );
   } finally {
     java.stdin.end();
     await ended;

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { HeldClients, TIMEOUT_MS } from "../../peer/held_clients.ts";
-import { arrive, connectRequest, fates } from "../../peer/arrival_story.ts";
+import { arrive, connectRequest, outcomes } from "../../peer/arrival_story.ts";
 
 describe("a client that arrives during an election", () => {
   const ENSEMBLES = {
@@ -37,7 +37,7 @@ describe("a client that arrives during an election", () => {
           }
           await sim.allServe();
           await sim.sleep(100);
-          assert.deepEqual(fates(stayed), stayed.map(() => "served"), `seed ${seed}`);
+          assert.deepEqual(outcomes(stayed), stayed.map(() => "served"), `seed ${seed}`);
           assert.equal(moved.session, moving.session);
           wanted.push(...stayed.map(({ session }) => session));
           assert.deepEqual(new Set(node.peer.tree.sessions.keys()), new Set(wanted));
@@ -67,7 +67,7 @@ describe("a client that arrives without a leader is closed", () => {
         await sim.sleep(timeoutMs / 4);
         const again = await arrive(sim, node, connectRequest(timeoutMs));
         await sim.sleep(10);
-        assert.deepEqual(fates([again]), ["closed"], "it does not wait a second time");
+        assert.deepEqual(outcomes([again]), ["closed"], "it does not wait a second time");
       });
     }
   });

@@ -85,8 +85,8 @@ const CASES = {
 for (const [name, row] of Object.entries(CASES)) {
   const { stopped, clientsAt = stopped, idleMs = 0, before, after, closesWriters, ...options } =
     row;
-  const fates = `answered${closesWriters ? ", counted in a warning," : ""} or not executed`;
-  it(`each write is either ${fates}, at the stop of ${name}`, async () => {
+  const outcomes = `answered${closesWriters ? ", counted in a warning," : ""} or not executed`;
+  it(`each write is either ${outcomes}, at the stop of ${name}`, async () => {
     for (const seed of SEEDS) {
       await new HeldClients({ seed, ...options }).run(async (sim) => {
         const dice = sim.world.random("stop");

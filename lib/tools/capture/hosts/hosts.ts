@@ -4,7 +4,7 @@
 import type { Connection } from "../connection.ts";
 import type { HostRow, HostTable } from "../host_rows.ts";
 import { ROWS_MAX } from "../incidents/findings/finding.ts";
-import type { Ports } from "../incidents/fates/ports.ts";
+import type { Ports } from "../incidents/failures/ports.ts";
 import { hostOf, type Members } from "../members.ts";
 import type { Protocol } from "../message.ts";
 import type { Side } from "../packets/piece.ts";

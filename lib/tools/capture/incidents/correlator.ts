@@ -19,7 +19,7 @@ import type { Repeat } from "../protocols/repeats.ts";
 import type { CaptureState, Exchange } from "../state.ts";
 import { Elections } from "./elections.ts";
 import { Expiries } from "./expiries.ts";
-import type { Ports } from "./fates/ports.ts";
+import type { Ports } from "./failures/ports.ts";
 import { Findings } from "./findings/findings.ts";
 import { added } from "./findings/finding.ts";
 import { Sessions } from "./sessions.ts";
@@ -64,7 +64,7 @@ export class Correlator implements ConversationHandler {
     this.#elections.tick(time);
   }
 
-  /** A connection is over, or the capture is. Returns its fate, unless that is ordinary. */
+  /** A connection is over, or the capture is. Returns its failure, if it has one. */
   over(conn: Connection, now: number): string | null {
     return this.#findings.over(conn, now);
   }
@@ -81,7 +81,7 @@ export class Correlator implements ConversationHandler {
   }
 
   get ports(): Ports {
-    return this.#findings.fates.ports;
+    return this.#findings.failures.ports;
   }
 
   expiredByHost(): Map<string, number> {

@@ -38,7 +38,7 @@ export function reportOutput(context: OutputContext): Output {
 
 const INCIDENTS_MAX = 2000;
 const FAILED_MAX = 500;
-const FATES_MAX = 16;
+const FAILURE_KINDS_MAX = 16;
 const HOSTS_MAX = 50;
 /** How many messages wait for the findings if those are not known in advance. */
 const GUESSED_MAX = 20_000;
@@ -50,9 +50,9 @@ export class Report {
   readonly #isFiltered: boolean;
   readonly #messages: Selection<Kept>;
   readonly #incidents: Selection<Incident>;
-  /** Connections with a fate, and how many had each. */
+  /** Connections with a failure, and how many had each. */
   readonly #failed: Selection<ConnectionIncident>;
-  readonly #fates = new Map<string, number>();
+  readonly #failures = new Map<string, number>();
   readonly #signs: Signs | null;
 
   /** Shows `limit` messages: those around the findings, which `foreseen` tells in advance. */
@@ -67,7 +67,7 @@ export class Report {
       spots,
     );
     this.#incidents = new Selection<Incident>(INCIDENTS_MAX, () => [...spots(), RARE]);
-    this.#failed = new Selection(FAILED_MAX, () => [...spots(), ...this.#fateSpots()]);
+    this.#failed = new Selection(FAILED_MAX, () => [...spots(), ...this.#failureSpots()]);
   }
 
   /** Takes the next result of the decoder. */
@@ -77,17 +77,20 @@ export class Report {
     else if (decoded.type === "connection") {
       const { fate } = decoded;
       if (fate === null) return;
-      const kind = this.#fates.has(fate) || this.#fates.size < FATES_MAX
+      const kind = this.#failures.has(fate) || this.#failures.size < FAILURE_KINDS_MAX
         ? fate
         : "with other fates";
-      this.#fates.set(kind, (this.#fates.get(kind) ?? 0) + 1);
+      this.#failures.set(kind, (this.#failures.get(kind) ?? 0) + 1);
       this.#failed.add(decoded);
     } else if (decoded.type !== "finding") this.#incidents.add(decoded);
   }
 
-  /** A million connections of one fate must not hide the only one of another. */
-  #fateSpots(): Spot<ConnectionIncident>[] {
-    return [...this.#fates.keys()].map((fate) => ({ time: 0, wants: (row) => row.fate === fate }));
+  /** A million connections with one failure must not hide the only one with another. */
+  #failureSpots(): Spot<ConnectionIncident>[] {
+    return [...this.#failures.keys()].map((fate) => ({
+      time: 0,
+      wants: (row) => row.fate === fate,
+    }));
   }
 
   /** What is missing on the page, and what to do about it; empty if nothing is missing. */
@@ -118,16 +121,17 @@ export class Report {
     const spots = spotsOf(findings);
     this.#messages.narrow(this.#limit, spots);
     this.#incidents.narrow(INCIDENTS_MAX, [...spots, RARE]);
-    this.#failed.narrow(FAILED_MAX, [...spots, ...this.#fateSpots()]);
+    this.#failed.narrow(FAILED_MAX, [...spots, ...this.#failureSpots()]);
     const kept = this.#messages.rows;
     const end = Math.max(facts.end, kept.at(-1)?.time ?? 0);
     const incidents = [...this.#incidents.rows, ...this.#failed.rows];
-    const fates = [...this.#fates].map(([fate, count]) => `${count} ${readable(fate)}`).join(", ");
+    const failures = [...this.#failures]
+      .map(([fate, count]) => `${count} ${readable(fate)}`).join(", ");
     const data: ReportData = {
       start: isoTime(facts.origin),
       origin: String(facts.origin),
       end: ms(end),
-      facts: factRows(facts, fates),
+      facts: factRows(facts, failures),
       findings: findings.map(findingRow),
       verdict,
       judged: judgedLine(facts),
@@ -150,7 +154,7 @@ function hostsOf({ hosts }: CaptureFacts): ReportData["hosts"] {
   return { ...cells, groups: groupsOf(cells), heads: cells.heads.map(([, name]) => name) };
 }
 
-function factRows(facts: CaptureFacts, fates: string): [string, string][] {
+function factRows(facts: CaptureFacts, failures: string): [string, string][] {
   const rows: [string, string][] = [
     ["from", isoTime(facts.origin).slice(0, 23).replace("T", " ") + " UTC"],
     ["length", duration(facts.end)],
@@ -158,7 +162,7 @@ function factRows(facts: CaptureFacts, fates: string): [string, string][] {
     ["connections", String(facts.connections)],
     ["messages", String(facts.messages)],
   ];
-  if (fates !== "") rows.push(["failed connections", fates]);
+  if (failures !== "") rows.push(["failed connections", failures]);
   if (facts.skipped.size > 0) rows.push(["packets passed over", skippedText(facts.skipped)]);
   if (facts.lost > 0) rows.push(["not captured", byteCount(facts.lost)]);
   if (facts.unreadable > 0) rows.push(["unreadable", byteCount(facts.unreadable)]);

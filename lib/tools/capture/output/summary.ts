@@ -157,8 +157,8 @@ export class Summary implements Counter {
     new Map();
   /** The losses by their reason. */
   readonly losses: Map<string, { count: number; bytes: number }> = new Map();
-  /** By fate and port. */
-  readonly fates: Map<string, { fate: string; server: string; count: number }> = new Map();
+  /** By failure and port. */
+  readonly failures: Map<string, { fate: string; server: string; count: number }> = new Map();
   /** How many writes were seen. */
   writes = 0;
   /** The capture has both sides of a proxy. */
@@ -385,7 +385,8 @@ export class Summary implements Counter {
         const { protocol, messages, bytes, fate, to: server } = incident;
         if (fate !== null) {
           const [key, fresh] = [`${server} ${fate}`, { fate, server, count: 0 }];
-          (this.fates.get(key) ?? added(this.fates, key, fresh, ({ count }) => count)).count += 1;
+          (this.failures.get(key) ?? added(this.failures, key, fresh, ({ count }) => count))
+            .count += 1;
           if (bytes === 0) return;
         }
         const row = this.protocols.get(protocol) ?? { connections: 0, messages: 0, bytes: 0 };

@@ -40,7 +40,7 @@ export function summaryOutput(context: OutputContext): Output {
 
 type Row = readonly string[];
 
-/** Rows about fates, about TLS, and about the broken syncs of one learner. */
+/** Rows about failed connections, about TLS, and about the broken syncs of one learner. */
 const ROWS_MAX = 20;
 const USAGE_ROWS_MAX = 5;
 const HOSTS_MAX = 10;
@@ -60,7 +60,7 @@ export function summaryText(
     ["who does what, by cost", usageSection(summary, facts)],
     [STATE_TITLE, stateSection(facts)],
     ["connections", connectionsSection(summary)],
-    ["connections that went wrong", fatesSection(summary)],
+    ["connections that went wrong", failuresSection(summary)],
     ["requests by op", opsSection(summary)],
     ["latency by member", membersSection(summary, members)],
     ["errors", errorsSection(summary)],
@@ -144,10 +144,10 @@ function connectionsSection(summary: Summary): string {
   return rows.length === 1 ? "" : table(rows);
 }
 
-function fatesSection(summary: Summary): string {
-  const rows = [...summary.fates.values()].sort((a, b) => b.count - a.count).slice(0, ROWS_MAX);
+function failuresSection(summary: Summary): string {
+  const rows = [...summary.failures.values()].sort((a, b) => b.count - a.count).slice(0, ROWS_MAX);
   return table(rows.map(({ server, fate, count }) => [server, fate, number(count)]), 2) +
-    unlistedRow(summary.fates.size - rows.length);
+    unlistedRow(summary.failures.size - rows.length);
 }
 
 const PERCENTILES = [0.5, 0.9, 0.99, 0.999] as const;

@@ -11,7 +11,7 @@ import type { ClientConnection } from "../../protocols/handler.ts";
 import type { Tally } from "../../protocols/tally.ts";
 import type { CaptureState } from "../../state.ts";
 import { usualSubtree } from "../applications/patterns.ts";
-import type { Fate } from "../fates/fate.ts";
+import type { ConnectionFailure } from "../failures/connection_failure.ts";
 import { ExpiredSessions } from "./expired.ts";
 import { added, counted, type Draft, type Sign, span } from "./finding.ts";
 import { nameOf, type Visit, visitOf } from "./visit.ts";
@@ -213,14 +213,14 @@ export class Clients {
   }
 
   /** Many programs end without closing their session. If that matters, it expires. */
-  hasLeft({ name, session, opened, heard }: Fate): boolean {
+  hasLeft({ name, session, opened, heard }: ConnectionFailure): boolean {
     const next = (session === null ? undefined : this.#clients.get(session))?.last;
     const hasNext = next?.isNew === false && !(next.from <= opened) && next.from > heard - SHORT_NS;
     return name === "closed by the client" && !hasNext;
   }
 
   /** What had happened to the client of a closed connection. */
-  before({ name, session, client, clientHeard, time, tally }: Fate): Sign["after"] {
+  before({ name, session, client, clientHeard, time, tally }: ConnectionFailure): Sign["after"] {
     if (name !== "closed by the server" && name !== "closed by the client") return null;
     const op = tally?.large?.op ?? 0;
     const isLarge = [session ?? client, hostOf(client)].some((who) => {

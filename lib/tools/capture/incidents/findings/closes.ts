@@ -3,9 +3,9 @@
 
 import { grouped } from "../../../../base/grouped.ts";
 import { OpCode } from "../../../../codec/txn/opcodes.ts";
-import { ANSWER_NS, AT_ONCE_NS, type Fate } from "../fates/fate.ts";
+import { ANSWER_NS, AT_ONCE_NS, type ConnectionFailure } from "../failures/connection_failure.ts";
 import type { Causes } from "./codes.ts";
-import { connectionWords, countOf, type Facts, placeOf, portWords } from "./fate_words.ts";
+import { connectionWords, countOf, type Facts, placeOf, portWords } from "./failure_words.ts";
 import { type Advice, type Draft, FOREIGN_RESET, span } from "./finding.ts";
 
 /** A timer fires at least this late, and about equally for each connection. */
@@ -23,7 +23,7 @@ interface Cause extends Advice {
   readonly times?: readonly number[];
 }
 
-export function closeFindings(all: readonly Fate[], facts: Facts): Draft[] {
+export function closeFindings(all: readonly ConnectionFailure[], facts: Facts): Draft[] {
   const closes = all.filter(({ name }) =>
     name === "closed by the server" || name === "closed by the client" || name === "forgotten"
   );
@@ -31,9 +31,9 @@ export function closeFindings(all: readonly Fate[], facts: Facts): Draft[] {
     closes,
     ({ name, server, isOfServer }) => `${name} ${isOfServer} ${server}`,
   );
-  const judged = [...byPort.values()].flatMap((fates) =>
-    [...grouped(fates, (fate) => signOf(fate, fates, facts))].map(([sign, some]) => ({
-      fates: some,
+  const judged = [...byPort.values()].flatMap((failures) =>
+    [...grouped(failures, (failure) => signOf(failure, failures, facts))].map(([sign, some]) => ({
+      failures: some,
       ...(sign === "other" || sign === "answer") && isClosedByMember(some[0], facts)
         ? BY_MEMBER
         : causeOf(sign, some),
@@ -41,21 +41,21 @@ export function closeFindings(all: readonly Fate[], facts: Facts): Draft[] {
   );
   const alike = grouped(
     judged,
-    ({ fates: [{ server, isOfServer }], cause, times = [] }) =>
+    ({ failures: [{ server, isOfServer }], cause, times = [] }) =>
       `${facts.ports.purposeOf(server)} ${isOfServer || cause === "forgotten"} ${cause} ${
         times.map(span)
       }`,
   );
   return [...alike.values()].map((groups) => {
-    const fates = groups.flatMap((one) => one.fates).sort((a, b) => a.time - b.time);
+    const failures = groups.flatMap((one) => one.failures).sort((a, b) => a.time - b.time);
     const { more, cause, guess, check } = groups[0];
-    const [port, connections] = [portWords(fates, facts), connectionWords(fates)];
-    const verb = fates.every(({ end }) => end.endsWith("reset")) ? "reset" : "closed";
-    const were = countOf(fates) === 1 ? "was" : "were";
+    const [port, connections] = [portWords(failures, facts), connectionWords(failures)];
+    const verb = failures.every(({ end }) => end.endsWith("reset")) ? "reset" : "closed";
+    const were = countOf(failures) === 1 ? "was" : "were";
     const isForeign = cause === "foreign reset";
-    const end = fates.every(({ isOfServer }) => isOfServer)
+    const end = failures.every(({ isOfServer }) => isOfServer)
       ? "server"
-      : fates.some(({ isOfServer }) => isOfServer)
+      : failures.some(({ isOfServer }) => isOfServer)
       ? null
       : "dialler";
     const side = end === null ? "" : ` from the ${end}'s side`;
@@ -63,11 +63,11 @@ export function closeFindings(all: readonly Fate[], facts: Facts): Draft[] {
       ? `${port} ${verb} ${connections}${more}`
       : `${connections} to ${port} ${were} ${verb}${side}${more}`;
     const what = "closed connection";
-    return { ...placeOf(fates), what, cause, severity: "warning", text, guess, check };
+    return { ...placeOf(failures), what, cause, severity: "warning", text, guess, check };
   });
 }
 
-const isClosedByMember = ({ name, server }: Fate, { ports }: Facts): boolean =>
+const isClosedByMember = ({ name, server }: ConnectionFailure, { ports }: Facts): boolean =>
   name === "closed by the server" && ports.purposeOf(server) === "election";
 
 const BY_MEMBER: Cause = {
@@ -95,58 +95,71 @@ type Sign =
   | "answer"
   | "other";
 
-function signOf(fate: Fate, alike: readonly Fate[], { ports }: Facts): Sign {
-  const { end, time, server, clientHeard, tally, isOfServer } = fate;
+function signOf(
+  failure: ConnectionFailure,
+  alike: readonly ConnectionFailure[],
+  { ports }: Facts,
+): Sign {
+  const { end, time, server, clientHeard, tally, isOfServer } = failure;
   if (end === "foreign reset") return "foreign";
-  if (fate.name === "forgotten") return "forgotten";
+  if (failure.name === "forgotten") return "forgotten";
   if (!isOfServer) return "other";
-  const isAlone = !alike.some((one) => one !== fate && Math.abs(one.time - time) < AT_ONCE_NS);
+  const isAlone = !alike.some((one) => one !== failure && Math.abs(one.time - time) < AT_ONCE_NS);
   const isLast = ports.staysAt(server, time - ANSWER_NS).every(({ closed }) =>
     closed - time < AT_ONCE_NS
   );
   const timeout = (tally?.timeoutMs ?? NaN) * 1e6;
   const silence = time - clientHeard;
   if (silence < Infinity && silence > (SILENT_SHARE * timeout || SILENT_NS)) {
-    return fate.waiting > 0 ? "waiting" : "silent";
+    return failure.waiting > 0 ? "waiting" : "silent";
   }
-  const isAuthOpen = tally?.lastOp === OpCode.auth && fate.waiting > 0;
+  const isAuthOpen = tally?.lastOp === OpCode.auth && failure.waiting > 0;
   if (isAuthOpen && silence < AT_ONCE_NS) return "auth";
-  if (end === "reset" && silence < ANSWER_NS && fate.idle > TIMER_MIN_NS) return "forgotten";
+  if (end === "reset" && silence < ANSWER_NS && failure.idle > TIMER_MIN_NS) return "forgotten";
   const hasTimer = isEven(alike, idleOf) || isEven(alike, ageOf);
   const isOnce = alike[alike.length - 1].time - alike[0].time < AT_ONCE_NS;
   if (!isAlone && isLast && (isOnce || !hasTimer)) return "together";
   // Jobs that do the same are also closed at the same age.
-  return fate.isAnswer ? "answer" : "other";
+  return failure.isAnswer ? "answer" : "other";
 }
 
-const idleOf = ({ time, heard }: Fate): number => time - heard;
-const silenceOf = ({ time, clientHeard }: Fate): number => time - clientHeard;
-const ageOf = ({ time, opened }: Fate): number => time - opened;
+const idleOf = ({ time, heard }: ConnectionFailure): number => time - heard;
+const silenceOf = ({ time, clientHeard }: ConnectionFailure): number => time - clientHeard;
+const ageOf = ({ time, opened }: ConnectionFailure): number => time - opened;
 
 /** Whether a timer may have closed these connections. */
-function isEven(fates: readonly Fate[], measure: (fate: Fate) => number): boolean {
-  const times = fates.map(measure).filter(Number.isFinite).sort((a, b) => a - b);
+function isEven(
+  failures: readonly ConnectionFailure[],
+  measure: (failure: ConnectionFailure) => number,
+): boolean {
+  const times = failures.map(measure).filter(Number.isFinite).sort((a, b) => a - b);
   return times.length > 1 && times[0] >= TIMER_MIN_NS &&
     times[times.length - 1] <= TIMER_SPREAD * times[0];
 }
 
 /** The least and the most of these times, or twice the middle one if they are about equal. */
-function rangeOf(fates: readonly Fate[], measure: (fate: Fate) => number): number[] {
-  const times = fates.map(measure).filter(Number.isFinite).sort((a, b) => a - b);
+function rangeOf(
+  failures: readonly ConnectionFailure[],
+  measure: (failure: ConnectionFailure) => number,
+): number[] {
+  const times = failures.map(measure).filter(Number.isFinite).sort((a, b) => a - b);
   const [least, most, middle] = [times[0], times[times.length - 1], times[times.length >> 1]];
   if (most > TIMER_SPREAD * least) return [least, most];
   return times.length > 1 ? [middle, middle] : [middle];
 }
 
-function usual(fates: readonly Fate[], measure: (fate: Fate) => number): string {
-  const [least, most] = rangeOf(fates, measure);
+function usual(
+  failures: readonly ConnectionFailure[],
+  measure: (failure: ConnectionFailure) => number,
+): string {
+  const [least, most] = rangeOf(failures, measure);
   if (most === undefined) return span(least);
   return least === most ? `about ${span(least)}` : `${span(least)} to ${span(most)}`;
 }
 
 const TIMEOUTS = "the timeouts of balancers, proxies and firewalls on the way";
 
-function causeOf(sign: Sign, fates: readonly Fate[]): Cause {
+function causeOf(sign: Sign, failures: readonly ConnectionFailure[]): Cause {
   switch (sign) {
     case "foreign":
       return { cause: "foreign reset", ...FOREIGN_RESET };
@@ -174,9 +187,9 @@ function causeOf(sign: Sign, fates: readonly Fate[]): Cause {
     case "silent":
       return {
         cause: "silent client",
-        times: [...rangeOf(fates, silenceOf), ...changedTimeout(fates[0])],
-        more: `, after the client had sent nothing new for ${usual(fates, silenceOf)}${
-          loweredWords(fates[0])
+        times: [...rangeOf(failures, silenceOf), ...changedTimeout(failures[0])],
+        more: `, after the client had sent nothing new for ${usual(failures, silenceOf)}${
+          loweredWords(failures[0])
         }`,
         guess: "the client was paused or cut off and its session timed out, or a proxy has an " +
           "idle timeout",
@@ -194,51 +207,53 @@ function causeOf(sign: Sign, fates: readonly Fate[]): Cause {
     case "answer":
       return BY_SERVER;
     case "other":
-      return otherCause(fates);
+      return otherCause(failures);
   }
 }
 
 /** The timeout that the client asked for and the one that it got, if they differ. */
-function changedTimeout({ tally }: Fate): number[] {
+function changedTimeout({ tally }: ConnectionFailure): number[] {
   const [asked, granted] = [tally?.askedTimeoutMs ?? 0, tally?.timeoutMs ?? Infinity];
   const isRaised = asked > 0 && asked < granted && granted < Infinity;
   return isRaised || asked > granted ? [asked * 1e6, granted * 1e6] : [];
 }
 
-function loweredWords(fate: Fate): string {
-  const [asked, granted] = changedTimeout(fate);
+function loweredWords(failure: ConnectionFailure): string {
+  const [asked, granted] = changedTimeout(failure);
   if (asked === undefined) return "";
   return asked < granted
     ? `; it had asked for a timeout of ${span(asked)}, and got ${span(granted)}`
     : `; maxSessionTimeout had cut its timeout from ${span(asked)} to ${span(granted)}`;
 }
 
-function otherCause(fates: readonly Fate[]): Cause {
-  const [{ isOfServer }] = fates;
+function otherCause(failures: readonly ConnectionFailure[]): Cause {
+  const [{ isOfServer }] = failures;
   const sessions = isOfServer ? "" : ", and the session came back";
-  if (isEven(fates, idleOf)) {
-    const isAgeToo = isEven(fates, ageOf) ? ", or a limit on their age" : "";
+  if (isEven(failures, idleOf)) {
+    const isAgeToo = isEven(failures, ageOf) ? ", or a limit on their age" : "";
     return {
       cause: "idle",
-      times: rangeOf(fates, idleOf),
-      more: `, each after ${usual(fates, idleOf)} without any bytes${sessions}`,
+      times: rangeOf(failures, idleOf),
+      more: `, each after ${usual(failures, idleOf)} without any bytes${sessions}`,
       guess: `a balancer or proxy has an idle timeout that is shorter than the time between two ` +
         `pings${isAgeToo}`,
       check: `${TIMEOUTS}; a client pings after a third of its session timeout`,
     };
   }
-  if (isEven(fates, ageOf)) {
+  if (isEven(failures, ageOf)) {
     return {
       cause: "age",
-      times: rangeOf(fates, ageOf),
-      more: `, each when it was ${usual(fates, ageOf)} old${sessions}`,
+      times: rangeOf(failures, ageOf),
+      more: `, each when it was ${usual(failures, ageOf)} old${sessions}`,
       guess: "a balancer or proxy limits the age of connections",
       check: TIMEOUTS,
     };
   }
-  const isIdle = fates.every((fate) => idleOf(fate) >= TIMER_MIN_NS && idleOf(fate) < Infinity);
-  const idle = isIdle ? `, after ${usual(fates, idleOf)} without any bytes` : "";
-  const times = isIdle ? rangeOf(fates, idleOf) : [];
+  const isIdle = failures.every((failure) =>
+    idleOf(failure) >= TIMER_MIN_NS && idleOf(failure) < Infinity
+  );
+  const idle = isIdle ? `, after ${usual(failures, idleOf)} without any bytes` : "";
+  const times = isIdle ? rangeOf(failures, idleOf) : [];
   return isOfServer ? { ...BY_SERVER, times, more: idle } : {
     cause: "by the client",
     times,

@@ -3,19 +3,19 @@
 
 import type { ErrorCode } from "../../../../codec/txn/opcodes.ts";
 import type { Finding } from "../../message.ts";
-import type { FateName } from "../fates/fate.ts";
-import type { Speech } from "../fates/opening.ts";
+import type { FailureName } from "../failures/connection_failure.ts";
+import type { Speech } from "../failures/opening.ts";
 
 /** A kind of finding, or of the things from which a rule makes one. */
-export type What = Finding["what"] | "fate" | "link end" | "silence" | "hint";
+export type What = Finding["what"] | "failure" | "link end" | "silence" | "hint";
 
-/** The detail of a fate, such as the name of a TLS alert. No row of the table can name one. */
+/** The detail of a failure, such as the name of a TLS alert. No row of the table can name one. */
 export type Detail = string & { readonly isDetail: true };
 
 type Size = "near the limit" | "over the limit";
 
 export interface Causes {
-  "fate": FateName | "refused: by a reset" | "stranger";
+  "failure": FailureName | "refused: by a reset" | "stranger";
   "link end": "syncing" | "old epoch" | "serving";
   "leader change": "ended" | "silent" | "cut off" | "lost its quorum" | "reconfig" | "unknown";
   "no answer": "requests" | "pings" | "commits" | "link";
@@ -31,8 +31,8 @@ export interface Causes {
     | "read to reply"
     | "PING to PING";
   "packet loss": "late acknowledgements";
-  "unreachable member": FateName;
-  "unreachable server": FateName;
+  "unreachable member": FailureName;
+  "unreachable server": FailureName;
   "wrong protocol": Speech | "probe";
   "login failed": "member" | keyof typeof ErrorCode;
   "error reply": keyof typeof ErrorCode;

@@ -4,9 +4,9 @@ import { grouped } from "../../../../base/grouped.ts";
 import { hasStalled } from "../../packets/trouble.ts";
 import type { Connection } from "../../connection.ts";
 import { hostOf } from "../../members.ts";
-import type { Fate } from "../fates/fate.ts";
+import type { ConnectionFailure } from "../failures/connection_failure.ts";
 import type { Detail } from "./codes.ts";
-import { countOf, type Facts, placeOf } from "./fate_words.ts";
+import { countOf, type Facts, placeOf } from "./failure_words.ts";
 import { added, type Advice, counted, type Draft, listed, span } from "./finding.ts";
 
 /** Every usual link carries a shorter segment. */
@@ -21,25 +21,27 @@ const LATE = {
   check: "the pauses and the CPU limits of both ends, and mtr between them",
 } as const;
 
-const receiverOf = ({ isOfServer, server, client }: Fate): string => isOfServer ? server : client;
-const senderOf = ({ isOfServer, server, client }: Fate): string => isOfServer ? client : server;
-const isTooBig = ({ icmp, stall }: Fate): boolean =>
+const receiverOf = ({ isOfServer, server, client }: ConnectionFailure): string =>
+  isOfServer ? server : client;
+const senderOf = ({ isOfServer, server, client }: ConnectionFailure): string =>
+  isOfServer ? client : server;
+const isTooBig = ({ icmp, stall }: ConnectionFailure): boolean =>
   icmp === "packet too big" || (stall !== null && !stall.isAcked && stall.size > MTU_SAFE);
 
-export function deliveryFindings(all: readonly Fate[], facts: Facts): Draft[] {
+export function deliveryFindings(all: readonly ConnectionFailure[], facts: Facts): Draft[] {
   const stuck = all.filter(({ name }) => name === "not acknowledged" || name === "not read");
   const alike = grouped(
     stuck,
-    (fate) => `${fate.name} ${hostOf(receiverOf(fate))}`,
+    (failure) => `${failure.name} ${hostOf(receiverOf(failure))}`,
   );
-  return [...alike.values()].map((fates) => {
-    const telling = fates.filter((fate) => isTooBig(fate) && fate.detail === "heard");
-    const ofMembers = fates.filter(({ server }) => facts.ports.isOfMember(server));
-    const worst = ([telling, ofMembers].find(({ length }) => length > 0) ?? fates)
+  return [...alike.values()].map((failures) => {
+    const telling = failures.filter((failure) => isTooBig(failure) && failure.detail === "heard");
+    const ofMembers = failures.filter(({ server }) => facts.ports.isOfMember(server));
+    const worst = ([telling, ofMembers].find(({ length }) => length > 0) ?? failures)
       .reduce((a, b) => b.until - b.time > a.until - a.time ? b : a);
-    const others = countOf(fates) - 1;
-    const senders = fates.filter((fate) => fate !== worst || fate.count > 1)
-      .map((fate) => hostOf(senderOf(fate)));
+    const others = countOf(failures) - 1;
+    const senders = failures.filter((failure) => failure !== worst || failure.count > 1)
+      .map((failure) => hostOf(senderOf(failure)));
     const more = others > 0
       ? `; the same happened to ${counted(others, "other connection")}, ` +
         `with ${listed([...new Set(senders)])}`
@@ -48,7 +50,7 @@ export function deliveryFindings(all: readonly Fate[], facts: Facts): Draft[] {
       ? notRead(worst, facts)
       : notAcknowledged(worst, facts);
     return {
-      ...placeOf(fates),
+      ...placeOf(failures),
       ...advice,
       what: worst.name === "not read" ? "not read" : "not acknowledged",
       cause: worst.detail as Detail || null,
@@ -59,35 +61,35 @@ export function deliveryFindings(all: readonly Fate[], facts: Facts): Draft[] {
 }
 
 /** "follower server.1 (10.0.0.1:40000)". */
-function endWords(fate: Fate, address: string, { ports, members }: Facts): string {
-  const isServer = address === fate.server;
-  if (!ports.isOfMember(fate.server)) return `${isServer ? "server" : "client"} ${address}`;
-  const isQuorum = ports.purposeOf(fate.server) === "quorum";
+function endWords(failure: ConnectionFailure, address: string, { ports, members }: Facts): string {
+  const isServer = address === failure.server;
+  if (!ports.isOfMember(failure.server)) return `${isServer ? "server" : "client"} ${address}`;
+  const isQuorum = ports.purposeOf(failure.server) === "quorum";
   const role = !isQuorum ? "member" : isServer ? "leader" : "learner";
   const name = members.nameAt(address);
   return `${role} ${name.startsWith("server.") ? `${name} (${address})` : address}`;
 }
 
-function notRead(fate: Fate, facts: Facts): Advice & { text: string } {
-  const [receiver, sender] = [receiverOf(fate), senderOf(fate)].map((one) =>
-    endWords(fate, one, facts)
+function notRead(failure: ConnectionFailure, facts: Facts): Advice & { text: string } {
+  const [receiver, sender] = [receiverOf(failure), senderOf(failure)].map((one) =>
+    endWords(failure, one, facts)
   );
-  const took = span(fate.until - fate.time);
+  const took = span(failure.until - failure.time);
   return {
     text: `${receiver} read nothing from ${sender} for ${took}: its TCP window was closed`,
-    guess: fate.isOfServer
+    guess: failure.isOfServer
       ? "it is paused, or throttles because too many requests wait"
       : "it is paused or too slow, so the other end must keep what it has to send",
     check: `its garbage collection and disk${
-      fate.isOfServer ? ", and globalOutstandingLimit" : ""
+      failure.isOfServer ? ", and globalOutstandingLimit" : ""
     }`,
   };
 }
 
-function notAcknowledged(fate: Fate, facts: Facts): Advice & { text: string } {
-  const { stall, detail, icmp, time, until } = fate;
-  const [receiver, sender] = [receiverOf(fate), senderOf(fate)].map((one) =>
-    endWords(fate, one, facts)
+function notAcknowledged(failure: ConnectionFailure, facts: Facts): Advice & { text: string } {
+  const { stall, detail, icmp, time, until } = failure;
+  const [receiver, sender] = [receiverOf(failure), senderOf(failure)].map((one) =>
+    endWords(failure, one, facts)
   );
   const bytes = stall?.size ? `the same ${stall.size} bytes` : "its FIN";
   const repeated = `repeated ${bytes} ${stall?.count} times in ${span(until - time)}`;
@@ -95,7 +97,9 @@ function notAcknowledged(fate: Fate, facts: Facts): Advice & { text: string } {
   if (detail === "acknowledged") {
     return {
       text: `${sender} ${repeated}, although ${receiver} had acknowledged them`,
-      guess: `packets to ${hostOf(senderOf(fate))} are lost, so the network works in one direction`,
+      guess: `packets to ${
+        hostOf(senderOf(failure))
+      } are lost, so the network works in one direction`,
       check: rules,
     };
   }
@@ -104,21 +108,21 @@ function notAcknowledged(fate: Fate, facts: Facts): Advice & { text: string } {
     detail === "silent" ? "was silent on a connection, even for TCP" : "did not acknowledge"
   }: ${sender} ${repeated}${answer}`;
   const mtu = "large packets get lost, because the path's MTU is too small";
-  if (isTooBig(fate) && (detail === "heard" || icmp === "packet too big")) {
+  if (isTooBig(failure) && (detail === "heard" || icmp === "packet too big")) {
     return { text, guess: mtu, check: "ping -M do -s 1400, and the MTU of tunnels on the way" };
   }
   if (detail === "heard") {
     const guess = `packets to ${
-      hostOf(receiverOf(fate))
+      hostOf(receiverOf(failure))
     } are dropped after the point of capture, by its firewall or a link that loses many`;
     return { text, guess, check: rules };
   }
   const cut = "its machine or network is down, or a firewall or NAT drops this connection";
-  if (fate.isNew && fate.isOfServer && !isTooBig(fate)) {
+  if (failure.isNew && failure.isOfServer && !isTooBig(failure)) {
     const guess = `its queue of new connections is full; or ${cut}`;
     return { text, guess, check: `ss -ltn and clientPortListenBacklog there, and ${rules}` };
   }
-  return isTooBig(fate)
+  return isTooBig(failure)
     ? { text, guess: `${mtu}; or ${cut}`, check: `ping -M do -s 1400, and ${rules}` }
     : { text, guess: cut, check: `that machine, and ${rules}, also their idle timeouts` };
 }

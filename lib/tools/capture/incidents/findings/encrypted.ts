@@ -4,7 +4,7 @@
 import { grouped } from "../../../../base/grouped.ts";
 import type { Connection } from "../../connection.ts";
 import { hostOf } from "../../members.ts";
-import { AT_ONCE_NS } from "../fates/fate.ts";
+import { AT_ONCE_NS } from "../failures/connection_failure.ts";
 import { Link } from "./link.ts";
 
 /** Whether a leader has used this encrypted connection for longer than a refusal takes. */

@@ -28,14 +28,14 @@ const NO_LEADER: readonly Code[] = ["leader change", "no leader"];
 const MEMBER_GONE: readonly Code[] = ["leader change", "follower left"];
 /** What any election does to connections. */
 const CLOSES: readonly Code[] = [
-  "fate: closed before a reply",
-  "fate: closed by the server",
-  "fate: closed by the client",
+  "failure: closed before a reply",
+  "failure: closed by the server",
+  "failure: closed by the client",
 ];
 const CUTS: readonly Code[] = [
-  "fate: not acknowledged",
-  "fate: never answered",
-  "fate: not accepted",
+  "failure: not acknowledged",
+  "failure: never answered",
+  "failure: not accepted",
 ];
 const SLOW_HOPS: readonly Code[] = [
   "slow member: request to REQUEST",
@@ -100,26 +100,26 @@ const EXPLANATIONS: readonly Row[] = [
     within: [0, 0],
   },
 
-  // ---- the fates of connections
+  // ---- the failures of connections
   { cause: ["leader change"], effect: CLOSES, within: [-1 * S, RECOVERY] },
   { cause: ["follower left"], effect: CLOSES, within: [-1 * S, RECOVERY], same: "subjects" },
   { cause: ["leader change: cut off"], effect: CUTS, within: [-1 * S, RECOVERY] },
   { cause: ["leader change: cut off"], effect: CUTS, within: [-1 * S, Infinity], same: "subjects" },
   {
     cause: MEMBER_GONE,
-    effect: ["fate: refused: by a reset", "fate: forgotten"],
+    effect: ["failure: refused: by a reset", "failure: forgotten"],
     within: [-1 * S, Infinity],
     same: "subjects",
   },
   {
     cause: ["large packet", "expired session"],
-    effect: ["fate"],
+    effect: ["failure"],
     only: ({ what }, { after }) => after === what,
   },
   // The followers dial the winner before it listens.
   {
     cause: ["leader change"],
-    effect: ["fate: refused"],
+    effect: ["failure: refused"],
     within: [-1 * S, RECOVERY],
     only: ({ isOver }, { port }) => isOver === true && port === "quorum",
   },

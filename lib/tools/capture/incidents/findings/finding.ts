@@ -21,9 +21,9 @@ export interface Sign {
   readonly isOver?: boolean;
   /** Of a link: since when its learner has served. */
   readonly serving?: number;
-  /** Of a fate: what its port is for. */
+  /** Of a connection failure: what its port is for. */
   readonly port?: Protocol | null;
-  /** Of a fate: what had happened to its own session or host before the close. */
+  /** Of a connection failure: what had happened to its own session or host before the close. */
   readonly after?: "large packet" | "expired session" | null;
 }
 

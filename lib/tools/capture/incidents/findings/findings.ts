@@ -13,7 +13,7 @@ import { Clients } from "./clients.ts";
 import { Divergence } from "./divergence.ts";
 import { encryptedLinks, isEncryptedLink } from "./encrypted.ts";
 import { Explanations } from "./explanations.ts";
-import { Fates } from "./fates.ts";
+import { ConnectionFailures } from "./failures.ts";
 import { added, type Draft, type IsExplained, listed, span } from "./finding.ts";
 import { Herds } from "./herds.ts";
 import { leaderFindings, nameLeader, rivalFindings, termsOf } from "./leaders.ts";
@@ -83,7 +83,7 @@ export const MARGIN_NS = 500e6;
 export class Findings {
   readonly applications: Applications;
   readonly clients: Clients;
-  readonly fates: Fates;
+  readonly failures: ConnectionFailures;
   readonly replies: Replies;
   readonly voters: Voters;
   readonly divergence = new Divergence();
@@ -105,7 +105,7 @@ export class Findings {
   /** `ports`: what port numbers usually speak. */
   constructor(state: CaptureState, ports: ReadonlyMap<number, Protocol>) {
     this.#state = state;
-    this.fates = new Fates(state.members, ports);
+    this.failures = new ConnectionFailures(state.members, ports);
     this.replies = new Replies(state.paths);
     this.voters = new Voters(state.members);
     this.applications = new Applications(state.paths);
@@ -116,16 +116,16 @@ export class Findings {
     return added(this.#links, conn.id, new Link(conn), (link) => link.conn.messages);
   }
 
-  /** A connection is over, or the capture is. Returns its fate, unless that is ordinary. */
+  /** A connection is over, or the capture is. Returns its failure, if it has one. */
   over(conn: Connection, now: number): string | null {
     this.voters.over(conn);
-    const fate = this.fates.over(conn, now);
-    const port = this.fates.ports.purposeOf(conn.server);
+    const failure = this.failures.over(conn, now);
+    const port = this.failures.ports.purposeOf(conn.server);
     if (port === "election" || port === "quorum") this.#restarts.over(conn, port === "election");
     if (port === "quorum" && isEncryptedLink(conn)) {
       added(this.#encrypted, conn.id, conn, ({ messages }) => messages);
     }
-    return fate;
+    return failure;
   }
 
   election({ round, time, leader, unanswered }: ElectionIncident): void {
@@ -193,7 +193,7 @@ export class Findings {
       for (const term of terms) nameLeader(term, members);
       members.conclude(terms.at(0)?.from ?? Infinity);
     }
-    const hasEnded: HasEnded = (name, at) => this.fates.hasRefused(name, at);
+    const hasEnded: HasEnded = (name, at) => this.failures.hasRefused(name, at);
     const isLed = (at: number): boolean =>
       links.some(({ serving, end }) => serving < Infinity && end.leaderHeard > at);
     const explanations = new Explanations();
@@ -218,11 +218,11 @@ export class Findings {
     add(this.divergence.findings(members, paths));
     const { owners } = this.applications;
     add(this.clients.findings((session) => owners.lostBy(session)));
-    add(this.fates.findings(isExplained, this.clients));
+    add(this.failures.findings(isExplained, this.clients));
     add(this.replies.findings((path, hosts) => owners.rivalOf(path, hosts)));
     add(this.voters.findings());
     add(stuckCommits(links, members));
-    add(this.silences.findings(links, { members, ports: this.fates.ports }, time, isExplained));
+    add(this.silences.findings(links, { members, ports: this.failures.ports }, time, isExplained));
     add(this.slowness.findings(links, members));
     add(this.trees.findings());
     add(this.locks.findings());

@@ -243,12 +243,12 @@ function endingOf(
   const staying = last.filter((link) => !gone.includes(link));
   const voters = members.voters.size || Math.max(3, links.length + 1);
   if (Math.max(voters - gone.length, staying.length + 1) * 2 <= voters) {
-    const fateOf = (link: Link): string => {
+    const endWordsOf = (link: Link): string => {
       if (isCutOff(link)) return "was cut off from it";
       if (link.end.isForeignReset) return "lost its connection to a reset";
       return isMute(link) ? "fell silent" : isBehind(link) ? "fell behind" : "left";
     };
-    const who = gone.map((link) => `${nameOf(link)} ${fateOf(link)}`);
+    const who = gone.map((link) => `${nameOf(link)} ${endWordsOf(link)}`);
     const from = Math.max(
       ...gone.map((link) => isMute(link) ? link.end.learnerHeard : endOf(link)),
       term.from,

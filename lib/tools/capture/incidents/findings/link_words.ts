@@ -1,7 +1,7 @@
 // Guesses why the link between a learner and its leader has ended, from what came just before.
 
 import { PacketType } from "../../../../codec/txn/opcodes.ts";
-import { AT_ONCE_NS } from "../fates/fate.ts";
+import { AT_ONCE_NS } from "../failures/connection_failure.ts";
 import { type Advice, FOREIGN_RESET, span } from "./finding.ts";
 import type { Link } from "./link.ts";
 

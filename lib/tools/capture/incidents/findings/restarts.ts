@@ -5,7 +5,7 @@ import { grouped } from "../../../../base/grouped.ts";
 import type { Connection } from "../../connection.ts";
 import type { Members } from "../../members.ts";
 import type { Side } from "../../packets/piece.ts";
-import { AT_ONCE_NS } from "../fates/fate.ts";
+import { AT_ONCE_NS } from "../failures/connection_failure.ts";
 import type { Clients } from "./clients.ts";
 import { added, type Draft, listed, RECOVERY_NS, span } from "./finding.ts";
 

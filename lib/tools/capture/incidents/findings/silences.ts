@@ -4,7 +4,7 @@ import { grouped } from "../../../../base/grouped.ts";
 import { hostOf, type Members } from "../../members.ts";
 import { hasStalled } from "../../packets/trouble.ts";
 import type { ClientConnection } from "../../protocols/handler.ts";
-import type { Facts } from "./fate_words.ts";
+import type { Facts } from "./failure_words.ts";
 import { added, type Advice, type Draft, type IsExplained, listed, span } from "./finding.ts";
 import type { Link } from "./link.ts";
 

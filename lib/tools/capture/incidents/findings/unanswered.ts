@@ -5,21 +5,25 @@ import { grouped } from "../../../../base/grouped.ts";
 import { hex } from "../../../../base/ids.ts";
 import { hostOf } from "../../members.ts";
 import type { Protocol } from "../../message.ts";
-import { AT_ONCE_NS, type Fate, type FateName } from "../fates/fate.ts";
-import { openingWords, type Speech } from "../fates/opening.ts";
+import {
+  AT_ONCE_NS,
+  type ConnectionFailure,
+  type FailureName,
+} from "../failures/connection_failure.ts";
+import { openingWords, type Speech } from "../failures/opening.ts";
 import type { Causes, Detail } from "./codes.ts";
-import { connectionWords, countOf, type Facts, placeOf, portWords } from "./fate_words.ts";
+import { connectionWords, countOf, type Facts, placeOf, portWords } from "./failure_words.ts";
 import { type Advice, counted, type Draft, listed } from "./finding.ts";
 
 /** A finding without its place. Those with equal codes are joined. */
 interface Judgement extends Advice, Pick<Draft, "what" | "cause"> {
   /** The codes and numbers, besides `what` and `cause`, from which its words are made. */
   readonly codes: readonly unknown[];
-  /** `port` and `connections` are words for all the joined fates. */
+  /** `port` and `connections` are words for all the joined failures. */
   text(port: string, connections: string): string;
 }
 
-const NAMES: readonly FateName[] = [
+const NAMES: readonly FailureName[] = [
   "foreign answer",
   "TLS failed",
   "login failed",
@@ -33,38 +37,38 @@ const HELD_MANY = 10;
 /** A client that is refused tries again sooner. */
 const EPISODE_GAP_NS = 20e9;
 
-export function unansweredFindings(all: readonly Fate[], facts: Facts): Draft[] {
+export function unansweredFindings(all: readonly ConnectionFailure[], facts: Facts): Draft[] {
   const { ports } = facts;
-  const pairs = grouped(all.filter(({ name }) => NAMES.includes(name)), (fate) => {
-    const { name, detail, client, server, isOfServer } = fate;
+  const pairs = grouped(all.filter(({ name }) => NAMES.includes(name)), (failure) => {
+    const { name, detail, client, server, isOfServer } = failure;
     // A server that closes at once may or may not get the request before that.
     const kind = detail === ports.purposeOf(server) ? "" : detail;
     return `${name} ${kind} ${isOfServer} ${hostOf(client)} ${server}`;
   });
-  const judged = [...pairs.values()].flatMap((fates) => judgeEpisodes(fates, facts));
+  const judged = [...pairs.values()].flatMap((failures) => judgeEpisodes(failures, facts));
   const alike = grouped(
     judged,
-    ({ fates: [{ server }], judgement }) => `${ports.purposeOf(server)} ${keyOf(judgement)}`,
+    ({ failures: [{ server }], judgement }) => `${ports.purposeOf(server)} ${keyOf(judgement)}`,
   );
   return [...alike.values()].map((groups) => {
-    const fates = groups.flatMap((one) => one.fates).sort((a, b) => a.time - b.time);
-    const [{ name, server }] = fates;
+    const failures = groups.flatMap((one) => one.failures).sort((a, b) => a.time - b.time);
+    const [{ name, server }] = failures;
     const { text, codes: _, ...judgement } = groups[0].judgement;
     return {
-      ...placeOf(fates),
+      ...placeOf(failures),
       ...judgement,
       severity: name === "never used"
         ? "notice"
         : ports.isOfMember(server)
         ? "critical"
         : "warning",
-      text: text(portWords(fates, facts), connectionWords(fates)),
+      text: text(portWords(failures, facts), connectionWords(failures)),
     };
   });
 }
 
 interface Judged {
-  readonly fates: readonly Fate[];
+  readonly failures: readonly ConnectionFailure[];
   readonly judgement: Judgement;
 }
 
@@ -72,36 +76,39 @@ interface Judged {
  * A server may refuse a client for one reason now, and for another minutes later. So each episode
  * is judged by the facts of its own time. Of several at the same limit, the last gives the numbers.
  */
-function judgeEpisodes(fates: readonly Fate[], facts: Facts): Judged[] {
+function judgeEpisodes(failures: readonly ConnectionFailure[], facts: Facts): Judged[] {
   // Members wait up to a minute between two tries.
-  const episodes = facts.ports.isOfMember(fates[0].server) ? [fates] : episodesOf(fates);
-  const judged = episodes.flatMap((fates) => {
-    const judgement = judge(fates, facts);
-    return judgement === null ? [] : [{ fates, judgement }];
+  const episodes = facts.ports.isOfMember(failures[0].server) ? [failures] : episodesOf(failures);
+  const judged = episodes.flatMap((failures) => {
+    const judgement = judge(failures, facts);
+    return judgement === null ? [] : [{ failures, judgement }];
   });
   const last = judged.findLast(({ judgement }) => judgement.cause === "limit");
   return judged.map((one) =>
-    last !== undefined && one.judgement.cause === "limit" ? { ...last, fates: one.fates } : one
+    last !== undefined && one.judgement.cause === "limit"
+      ? { ...last, failures: one.failures }
+      : one
   );
 }
 
-function episodesOf(fates: readonly Fate[]): Fate[][] {
-  const episodes: Fate[][] = [];
-  for (const [i, fate] of fates.entries()) {
-    if (i > 0 && fate.time - fates[i - 1].time < EPISODE_GAP_NS) episodes.at(-1)?.push(fate);
-    else episodes.push([fate]);
+function episodesOf(failures: readonly ConnectionFailure[]): ConnectionFailure[][] {
+  const episodes: ConnectionFailure[][] = [];
+  for (const [i, failure] of failures.entries()) {
+    if (i > 0 && failure.time - failures[i - 1].time < EPISODE_GAP_NS) {
+      episodes.at(-1)?.push(failure);
+    } else episodes.push([failure]);
   }
   return episodes;
 }
 
 const keyOf = ({ what, cause, codes }: Judgement): string => [what, cause, ...codes].join();
 
-/** For equal fates of one host at one port. */
-function judge(fates: readonly Fate[], facts: Facts): Judgement | null {
-  const fate = fates.findLast(({ opening }) => opening !== null) ?? fates[0];
-  const { name, detail, server, opening } = fate;
+/** For equal failures of one host at one port. */
+function judge(failures: readonly ConnectionFailure[], facts: Facts): Judgement | null {
+  const failure = failures.findLast(({ opening }) => opening !== null) ?? failures[0];
+  const { name, detail, server, opening } = failure;
   const purpose = facts.ports.purposeOf(server);
-  if (name === "TLS failed") return failedHandshake(fate, purpose);
+  if (name === "TLS failed") return failedHandshake(failure, purpose);
   if (name === "login failed") {
     return {
       what: "login failed",
@@ -124,14 +131,19 @@ function judge(fates: readonly Fate[], facts: Facts): Judgement | null {
   }
   const own: unknown[] = purpose === "client" ? ["client", "words"] : [purpose];
   if (name === "foreign answer" || (opening && purpose && !own.includes(opening.speech))) {
-    return wrongProtocol(fate, purpose, name === "foreign answer" ? detail as Speech : null, facts);
+    return wrongProtocol(
+      failure,
+      purpose,
+      name === "foreign answer" ? detail as Speech : null,
+      facts,
+    );
   }
-  if (purpose === "election" && countOf(fates) < ELECTION_CLOSES_MIN) return null;
-  if (facts.ports.isOfMember(server)) return unansweredMember(fate, purpose === "election");
-  return unansweredClient(fates, fate, facts);
+  if (purpose === "election" && countOf(failures) < ELECTION_CLOSES_MIN) return null;
+  if (facts.ports.isOfMember(server)) return unansweredMember(failure, purpose === "election");
+  return unansweredClient(failures, failure, facts);
 }
 
-const closedWords = ({ isOfServer }: Fate): Judgement["text"] => (port, connections) =>
+const closedWords = ({ isOfServer }: ConnectionFailure): Judgement["text"] => (port, connections) =>
   isOfServer
     ? `${port} closed ${connections} before any reply`
     : `${port} did not answer ${connections} until the dialler gave up`;
@@ -166,17 +178,17 @@ const SWAPPED: Advice = {
 };
 
 function wrongProtocol(
-  fate: Fate,
+  failure: ConnectionFailure,
   purpose: Protocol | null,
   answer: Speech | null,
   { ports }: Facts,
 ): Judgement {
-  const { opening } = fate;
+  const { opening } = failure;
   const speech = opening?.speech ?? "unknown";
   const asked = opening === null ? "nothing" : openingWords(opening);
-  const isOfMember = ports.isOfMember(fate.server);
+  const isOfMember = ports.isOfMember(failure.server);
   const wantsTls = answer === "tls" || purpose === "tls" ||
-    ports.at(fate.server).protocol === "tls";
+    ports.at(failure.server).protocol === "tls";
   const settings = isOfMember
     ? "sslQuorum and portUnification on both members"
     : "the client's port and zookeeper.client.secure, against clientPort and secureClientPort";
@@ -217,7 +229,10 @@ const ALERTS: readonly (readonly [RegExp, string])[] = [
   ],
 ];
 
-function failedHandshake({ isOfServer, detail }: Fate, purpose: Protocol | null): Judgement {
+function failedHandshake(
+  { isOfServer, detail }: ConnectionFailure,
+  purpose: Protocol | null,
+): Judgement {
   const [who, other] = isOfServer ? ["the server", "dialler"] : ["the dialler", "server"];
   const how = detail === "" ? "broke off" : `sent the alert "${detail}"`;
   const prefix = purpose === "election" || purpose === "quorum" ? "ssl.quorum" : "ssl";
@@ -239,17 +254,17 @@ function failedHandshake({ isOfServer, detail }: Fate, purpose: Protocol | null)
 
 // ---- no word at all -------------------------------------------------------------------------------
 
-function unansweredMember(fate: Fate, isElection: boolean): Judgement {
+function unansweredMember(failure: ConnectionFailure, isElection: boolean): Judgement {
   const own = isElection
     ? "it is too old for the greeting, or cannot resolve the address in it"
     : "it does not lead, or has no quorum yet";
   return {
     what: "closed before a reply",
     cause: "member",
-    codes: [fate.isOfServer],
+    codes: [failure.isOfServer],
     // A close after the greeting alone is ordinary there, and is not counted.
     text: (port, connections) =>
-      closedWords(fate)(port, (isElection ? "at least " : "") + connections),
+      closedWords(failure)(port, (isElection ? "at least " : "") + connections),
     guess: `that member requires SASL or TLS; ${own}; or a proxy is in between`,
     check: `its log, quorum.auth.serverRequireSasl, sslQuorum${
       isElection ? " and multiAddress.enabled" : ""
@@ -257,11 +272,15 @@ function unansweredMember(fate: Fate, isElection: boolean): Judgement {
   };
 }
 
-function unansweredClient(fates: readonly Fate[], fate: Fate, { ports }: Facts): Judgement {
-  const { server, client, opening } = fate;
-  const [{ time: from }, { time: until }] = [fates[0], fates[fates.length - 1]];
+function unansweredClient(
+  failures: readonly ConnectionFailure[],
+  failure: ConnectionFailure,
+  { ports }: Facts,
+): Judgement {
+  const { server, client, opening } = failure;
+  const [{ time: from }, { time: until }] = [failures[0], failures[failures.length - 1]];
   const port = ports.at(server);
-  const closed = closedWords(fate);
+  const closed = closedWords(failure);
   const judgement = (
     cause: Causes["closed before a reply"],
     codes: unknown[],
@@ -271,10 +290,10 @@ function unansweredClient(fates: readonly Fate[], fate: Fate, { ports }: Facts):
     ...advice,
     what: "closed before a reply",
     cause,
-    codes: [fate.isOfServer, ...codes],
+    codes: [failure.isOfServer, ...codes],
     text: (...words) => closed(...words) + more,
   });
-  const ahead = fates.find(({ tally, time }) =>
+  const ahead = failures.find(({ tally, time }) =>
     tally !== null && tally.zxidSeen > port.zxid && port.zxidTime >= time
   )?.tally?.zxidSeen;
   if (ahead !== undefined) {
@@ -286,7 +305,7 @@ function unansweredClient(fates: readonly Fate[], fate: Fate, { ports }: Facts):
     });
   }
   // A server that reads the request first has not closed because of a limit on connections.
-  const isUnread = fates.some(({ opening, end, clientHeard, time }) =>
+  const isUnread = failures.some(({ opening, end, clientHeard, time }) =>
     opening === null || end === "unread" || end === "reset" || clientHeard > time
   );
   const stays = ports.connectionsAt(server, until);
@@ -303,7 +322,7 @@ function unansweredClient(fates: readonly Fate[], fate: Fate, { ports }: Facts):
         : 'maxCnxns, and "Too many connections" in the server\'s log',
     });
   }
-  const seen = fate.tally?.zxidSeen ?? 0n;
+  const seen = failure.tally?.zxidSeen ?? 0n;
   const speech = opening?.speech;
   const isPlainAtTls = port.protocol === "tls" && speech !== "tls";
   const unknownPort = port.protocol !== null ? null : speech === "tls" ? "plain" : "tls";

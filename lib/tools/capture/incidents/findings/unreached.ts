@@ -3,7 +3,7 @@
 import { grouped } from "../../../../base/grouped.ts";
 import { hostOf } from "../../members.ts";
 import type { Protocol } from "../../message.ts";
-import type { Fate } from "../fates/fate.ts";
+import type { ConnectionFailure } from "../failures/connection_failure.ts";
 import {
   connectionWords,
   countOf,
@@ -11,7 +11,7 @@ import {
   placeOf,
   portWords,
   serversOf,
-} from "./fate_words.ts";
+} from "./failure_words.ts";
 import type { Advice, Draft } from "./finding.ts";
 
 /** A learner dials its leader several times, at most this far apart. */
@@ -20,54 +20,54 @@ const RETRIES = 3;
 
 const RULES = "the firewall, security group or network policy on the way";
 
-export function unreachedFindings(all: readonly Fate[], facts: Facts): Draft[] {
+export function unreachedFindings(all: readonly ConnectionFailure[], facts: Facts): Draft[] {
   const { ports } = facts;
   const unreached = all.filter(({ name }) =>
     name === "refused" || name === "never answered" || name === "not accepted"
   );
   const byPort = grouped(unreached, ({ name, detail, server }) => `${name} ${detail} ${server}`);
-  const bad = [...byPort.values()].filter((fates) => !isPortTest(fates, facts));
+  const bad = [...byPort.values()].filter((failures) => !isPortTest(failures, facts));
   const alike = grouped(
     bad,
-    (fates) => `${ports.purposeOf(fates[0].server)} ${reasonOf(fates, facts)}`,
+    (failures) => `${ports.purposeOf(failures[0].server)} ${reasonOf(failures, facts)}`,
   );
   return [...alike.values()].map((groups) => {
-    const fates = groups.flat().sort((a, b) => a.time - b.time);
-    const [{ name, server }] = fates;
-    const place = placeOf(fates);
-    const isBack = serversOf(fates).every((one) => ports.at(one).lastAccepted > place.until);
+    const failures = groups.flat().sort((a, b) => a.time - b.time);
+    const [{ name, server }] = failures;
+    const place = placeOf(failures);
+    const isBack = serversOf(failures).every((one) => ports.at(one).lastAccepted > place.until);
     const purpose = ports.purposeOf(server);
-    const them = serversOf(fates).length > 1 ? "them" : "it";
+    const them = serversOf(failures).length > 1 ? "them" : "it";
     return {
       ...place,
       ...adviceFor(reasonOf(groups[0], facts), purpose),
       what: ports.isOfMember(server) ? "unreachable member" : "unreachable server",
       cause: name,
       severity: purpose === null ? "notice" : isBack ? "warning" : "critical",
-      text: seenWords(fates, facts) + (isBack ? "; later connections were accepted" : "") +
+      text: seenWords(failures, facts) + (isBack ? "; later connections were accepted" : "") +
         (purpose === null ? `; the capture does not show that ZooKeeper uses ${them}` : ""),
     };
   });
 }
 
 /** Only a leader listens at its quorum port. A zkpeer tests the others now and then. */
-function isPortTest(fates: readonly Fate[], { ports }: Facts): boolean {
-  const [{ name, detail, server }] = fates;
+function isPortTest(failures: readonly ConnectionFailure[], { ports }: Facts): boolean {
+  const [{ name, detail, server }] = failures;
   if (name !== "refused" || detail !== "" || ports.purposeOf(server) !== "quorum") return false;
-  return [...grouped(fates, ({ client }) => hostOf(client)).values()].every((own) =>
+  return [...grouped(failures, ({ client }) => hostOf(client)).values()].every((own) =>
     own.every(({ time }, i) => i < RETRIES - 1 || time - own[i - RETRIES + 1].time > 2 * RETRY_NS)
   );
 }
 
-function seenWords(fates: readonly Fate[], facts: Facts): string {
-  const [{ name, detail }] = fates;
-  const [port, connections] = [portWords(fates, facts), connectionWords(fates)];
+function seenWords(failures: readonly ConnectionFailure[], facts: Facts): string {
+  const [{ name, detail }] = failures;
+  const [port, connections] = [portWords(failures, facts), connectionWords(failures)];
   if (name === "never answered") return `${port} never answered the SYN of ${connections}`;
   if (name === "not accepted") {
     return `${port} had to repeat the SYN-ACK for ${connections}, which never began`;
   }
   if (detail === "") return `${port} refused ${connections}`;
-  const were = countOf(fates) === 1 ? "was" : "were";
+  const were = countOf(failures) === 1 ? "was" : "were";
   return `${connections} to ${port} ${were} rejected with ICMP "${detail}"`;
 }
 
@@ -82,15 +82,15 @@ type Reason =
   | "listens elsewhere"
   | "down";
 
-/** For equal fates at one port. */
-function reasonOf(fates: readonly Fate[], { ports }: Facts): Reason {
-  const [{ name, detail, server, client }] = fates;
-  const { from, until } = placeOf(fates);
+/** For equal failures at one port. */
+function reasonOf(failures: readonly ConnectionFailure[], { ports }: Facts): Reason {
+  const [{ name, detail, server, client }] = failures;
+  const { from, until } = placeOf(failures);
   const isRunning = hostOf(client) !== hostOf(server) && ports.isRunning(server, from, until);
   if (name === "not accepted") return detail === "confirmed" ? "full queue" : "no way back";
   if (detail !== "") return detail === "no route to host" ? "no route" : "rejected";
   if (name === "never answered") {
-    const often = fates.every(({ tries }) => tries === 1) ? "once" : "always";
+    const often = failures.every(({ tries }) => tries === 1) ? "once" : "always";
     return `dropped ${often}${isRunning ? ", machine up" : ""}`;
   }
   if (ports.purposeOf(server) === "quorum") return "not leading";

@@ -1,6 +1,6 @@
 // Decides what went wrong with one connection, from that connection alone. Other connections decide
-// later whether it was the cause or an effect (findings/fates.ts). docs/protocol/failures.md lists
-// what leads to each fate.
+// later whether it was the cause or an effect (findings/failures.ts). docs/protocol/failures.md
+// lists what leads to each failure.
 
 import type { SessionId } from "../../../../base/ids.ts";
 import type { Connection } from "../../connection.ts";
@@ -14,7 +14,7 @@ import type { Tally } from "../../protocols/tally.ts";
 import { TlsConversation } from "../../protocols/tls.ts";
 import { type Opening, openingOf } from "./opening.ts";
 
-export type FateName =
+export type FailureName =
   | "refused"
   | "never answered"
   | "not accepted"
@@ -33,9 +33,9 @@ export type FateName =
 
 /** What a judge finds. */
 interface Verdict {
-  readonly name: FateName;
+  readonly name: FailureName;
   readonly time: number;
-  /** Equal fates with another detail have another cause. */
+  /** Equal failures with another detail have another cause. */
   readonly detail?: string;
   /** The side that failed or refused; the server by default. */
   readonly side?: Side;
@@ -44,8 +44,8 @@ interface Verdict {
 }
 
 /** It keeps nothing of its connection but these values. */
-export interface Fate {
-  readonly name: FateName;
+export interface ConnectionFailure {
+  readonly name: FailureName;
   readonly detail: string;
   readonly time: number;
   readonly until: number;
@@ -90,7 +90,7 @@ const SYN_ACKS_MIN = 3;
 const CLOSURE_NS = 2e9;
 
 /** `now`: the time of the newest packet of the capture. Null for an ordinary connection. */
-export function fateOf(conn: Connection, now: number): Fate | null {
+export function failureOf(conn: Connection, now: number): ConnectionFailure | null {
   const verdict = ofHandshake(conn, now) ?? ofDelivery(conn) ?? ofMessages(conn);
   if (verdict === null) return null;
   const { name, time, detail = "", side = conn.serverSide, until = time, stall = null } = verdict;
@@ -113,7 +113,7 @@ export function fateOf(conn: Connection, now: number): Fate | null {
   };
 }
 
-function endOf({ flow }: Connection): Fate["end"] {
+function endOf({ flow }: Connection): ConnectionFailure["end"] {
   if (flow.closer === null) return "open";
   if (flow.resetTime !== flow.closeTime) return flow.resetter === flow.closer ? "unread" : "fin";
   return flow.isResetForeign ? "foreign reset" : "reset";

@@ -1,5 +1,5 @@
 // What the ordinary connections show about each listening port: what it speaks, when it served, and
-// who was connected. That tells apart the causes of fates that look alike.
+// who was connected. That tells apart the causes of failures that look alike.
 
 import type { Zxid } from "../../../../base/ids.ts";
 import type { Connection } from "../../connection.ts";
@@ -7,7 +7,7 @@ import { hostOf, type Members } from "../../members.ts";
 import type { Protocol } from "../../message.ts";
 import { ClientConversation } from "../../protocols/client.ts";
 import { added } from "../findings/finding.ts";
-import { AT_ONCE_NS } from "./fate.ts";
+import { AT_ONCE_NS } from "./connection_failure.ts";
 
 /** The usual `secureClientPort`. */
 const SECURE_PORT = 2281;

@@ -1,5 +1,6 @@
-// The fates of connections, and their findings. Recordings of Java servers show what only real TCP
-// does. Packets that are built here show each other rule, and the traffic next to it that is fine.
+// The failures of connections, and their findings. Recordings of Java servers show what only real
+// TCP does. Packets that are built here show each other rule, and the traffic next to it that is
+// fine.
 
 import assert from "node:assert/strict";
 import { Buffer } from "node:buffer";
@@ -148,7 +149,7 @@ const findingsOf = (...talks) => {
   return decodeAll(pcapFile(merged(other, ...talks))).facts.findings;
 };
 const summaryOf = async (...talks) => {
-  const file = join(mkdtempSync(join(tmpdir(), "zkpeer-fates-")), "talks.pcap");
+  const file = join(mkdtempSync(join(tmpdir(), "zkpeer-failures-")), "talks.pcap");
   writeFileSync(file, pcapFile(merged(...talks)));
   const { out } = await runHere(["decode", "-f", "summary", file]);
   rmSync(dirname(file), { recursive: true });
