@@ -48,16 +48,16 @@ const tlsSettings = (dir: string): Record<string, string> => ({
   "ssl.quorum.trustStore.password": ASCII_PASSWORD,
 });
 
-/** Commands the observer's process (support/guest.ts), and resolves when that is done. */
-function tell(guest: ChildProcess, command: "prepare" | "join"): Promise<void> {
+/** Commands the process of support/unlisted_observer.ts, and resolves when that is done. */
+function tell(observer: ChildProcess, command: "prepare" | "join"): Promise<void> {
   return new Promise((done, failed) => {
     const ended = (code: number | null): void => failed(new Error(`the observer ended: ${code}`));
-    guest.once("exit", ended);
-    guest.stdout?.once("data", () => {
-      guest.off("exit", ended);
+    observer.once("exit", ended);
+    observer.stdout?.once("data", () => {
+      observer.off("exit", ended);
       done();
     });
-    guest.stdin?.write(`${command}\n`);
+    observer.stdin?.write(`${command}\n`);
   });
 }
 
@@ -98,10 +98,10 @@ async function measure(release: string, isTls: boolean, root: string): Promise<v
   const list = java.members.map((m) =>
     `${m.host}:${m.quorumPort}:${m.electionPort};${m.clientPort}`
   ).join(",");
-  const script = fileURLToPath(new URL("./support/guest.ts", import.meta.url));
+  const script = fileURLToPath(new URL("./support/unlisted_observer.ts", import.meta.url));
   const runner = "Deno" in globalThis ? ["run", "-A", script] : ["--import", "tsx", script];
   const given = Object.entries(tls).map(([key, value]) => `${key}=${value}`);
-  const guest = spawn(process.execPath, [...runner, list, ...given], {
+  const observer = spawn(process.execPath, [...runner, list, ...given], {
     stdio: ["pipe", "pipe", "inherit"],
   });
   try {
@@ -118,7 +118,7 @@ async function measure(release: string, isTls: boolean, root: string): Promise<v
       return times.flatMap((each) => [...each]);
     };
     for (let i = 0; i < 10; i++) await round(); // warms up the compilers
-    await tell(guest, "join");
+    await tell(observer, "join");
     const before = {
       epoch: epochOf(java.members[0].dataDir),
       logged: logsOf(java).map(({ length }) => length),
@@ -126,9 +126,9 @@ async function measure(release: string, isTls: boolean, root: string): Promise<v
     const alone: number[] = [];
     const visited: number[] = [];
     for (let i = 0; i < joins; i++) {
-      await tell(guest, "prepare"); // elsewhere this does not cost the members processor time
+      await tell(observer, "prepare"); // elsewhere this does not cost the members processor time
       for (const time of await round()) alone.push(time);
-      const [times] = await Promise.all([round(), tell(guest, "join")]);
+      const [times] = await Promise.all([round(), tell(observer, "join")]);
       for (const time of times) visited.push(time);
     }
     const [a, b] = [percentile(alone, 0.99), percentile(visited, 0.99)];
@@ -143,7 +143,7 @@ async function measure(release: string, isTls: boolean, root: string): Promise<v
     for (const line of errorsIn(logged.join("\n"))) console.log(`  ${line}`);
     await Promise.all(writers.map((one) => one.close()));
   } finally {
-    guest.stdin?.end();
+    observer.stdin?.end();
     await java.stopAll();
   }
 }

@@ -58,7 +58,7 @@ export const sim = command({
     profile: { kind: oneOf(PROFILES), help: `${PROFILES.join(", ")}; random by default` },
     script: { value: "FILE", help: "run a scenario file (fixtures/scripts) instead of seeds" },
     java: { help: "some members behave like Apache ZooKeeper (Java)" },
-    guests: { help: "guests of zkpeer observe come and go, also with wrong lists" },
+    guests: { help: "unlisted observers (zkpeer observe) come and go, also with wrong lists" },
     reconfig: { help: "the membership changes during the run" },
     skip: { kind: NUMBERS, help: "omit these faults, by number" },
     trace: { help: "print every event" },

@@ -7,7 +7,7 @@ import type { Node } from "./cluster.ts";
 import { Cluster, INIT_LIMIT } from "./cluster.ts";
 import { Checks } from "./checks.ts";
 import { ClientFaults } from "./client_faults.ts";
-import { Guests } from "./guests.ts";
+import { UnlistedObservers } from "./unlisted_observers.ts";
 import { drawHabit, type Habit, NOTICING_HABITS, OUR_HABIT } from "./habits.ts";
 import { type FinalState, judge } from "./history.ts";
 import { judgeLost, judgeNodes, judgeRefusals } from "./history_effects.ts";
@@ -55,7 +55,7 @@ export interface RunOptions {
   readonly java?: boolean;
   /** The membership changes during the run. */
   readonly reconfig?: boolean;
-  /** Guests come and go, as with `zkpeer observe`. */
+  /** Unlisted observers come and go, as with `zkpeer observe`. */
   readonly guests?: boolean;
   /** Those that are not given are drawn. */
   readonly strains?: Partial<Strains>;
@@ -195,20 +195,26 @@ class Run {
   }
 
   all(): void {
-    const guests = this.#options.guests === true ? new Guests(this.#cluster, this.#checks) : null;
-    if (this.#checks.sessions !== null) this.#checks.sessions.guests = guests?.machines ?? [];
-    guests?.start();
+    const unlistedObservers = this.#options.guests === true
+      ? new UnlistedObservers(this.#cluster, this.#checks)
+      : null;
+    if (this.#checks.sessions !== null) {
+      this.#checks.sessions.unlistedObservers = unlistedObservers?.machines ?? [];
+    }
+    unlistedObservers?.start();
     for (const node of this.#cluster.nodes) node.start();
     if (!this.#within(PROGRESS_MS, () => this.#isLevel(), "the first election")) return;
     if (!this.#makeNodes()) return;
     slowCopies(this.#cluster, this.#strains);
-    this.#rage(guests);
+    this.#rage(unlistedObservers);
     if (this.#checks.violations.length > 0) return;
     this.#cluster.heal();
-    guests?.stop();
+    unlistedObservers?.stop();
     if (!this.#bareQuorumCommits()) return;
     this.#quiet();
-    if (this.#checks.violations.length === 0) guests?.finish((...wait) => this.#within(...wait));
+    if (this.#checks.violations.length === 0) {
+      unlistedObservers?.finish((...wait) => this.#within(...wait));
+    }
     if (this.#checks.violations.length === 0 && this.#strains.hasOutages) this.#bearOutages();
     if (this.#checks.violations.length === 0) this.#bearBadDays();
   }
@@ -389,14 +395,14 @@ class Run {
     };
   }
 
-  #rage(guests: Guests | null): void {
+  #rage(unlistedObservers: UnlistedObservers | null): void {
     for (let i = 1; i <= this.#shape.workload.clients; i++) {
       const timeoutMs = drawTimeout(this.#world.random("timeouts"), this.#shape, this.#strains);
       const habit = drawHabit(this.#world.random("habits"), timeoutMs / this.#shape.tickMs);
       this.#client(i, timeoutMs, this.#strains.hasHabits ? habit : OUR_HABIT).start();
     }
     const busy = this.clients.filter(({ isStopped }) => !isStopped);
-    guests?.admit(busy);
+    unlistedObservers?.admit(busy);
     if (this.#options.reconfig === true) this.#operator = this.#newOperator();
     const skip = {
       has: (fault: number): boolean =>

@@ -1,5 +1,6 @@
 // Reads the connections of clients as a capture would, and tells session_judge.ts what each client has
-// seen. It decides which servers the promises bind: zkpeers and guests do make them, Java servers do not.
+// seen. It decides which servers the promises bind: zkpeers and unlisted observers do make them,
+// Java servers do not.
 
 import { type Epoch, epochOf, type SessionId } from "../base/ids.ts";
 import type { Millis } from "../base/time.ts";
@@ -46,7 +47,7 @@ interface Deposed {
 export class SessionChecks {
   readonly judge: SessionJudge;
   /** The machines beside the members that take clients. */
-  guests: readonly Machine[] = [];
+  unlistedObservers: readonly Machine[] = [];
   readonly #cluster: Cluster;
   readonly #history: CommittedHistory;
   /** By the client's end. */
@@ -97,7 +98,7 @@ export class SessionChecks {
   #written({ other, proc }: SimLink): void {
     const connection = this.#connections.get(other);
     const runs = (machine: Machine): boolean => machine.proc === proc;
-    const tree = (this.#cluster.nodes.find(runs) ?? this.guests.find(runs))?.peer?.tree;
+    const tree = (this.#cluster.nodes.find(runs) ?? this.unlistedObservers.find(runs))?.peer?.tree;
     if (connection === undefined || !tree) return;
     // The end of a session takes its ephemerals, but its client does not know that.
     const { id } = connection;

@@ -45,7 +45,7 @@ export interface Strains {
   readonly timeoutTicks: number | null;
   /** Null: the cluster's usual one. */
   readonly syncLimit: number | null;
-  /** A server without other members or guests is a standalone one. */
+  /** A server without other members or unlisted observers is a standalone one. */
   readonly mayStandAlone: boolean;
   /** Clients ping and give up as other libraries do (habits.ts). */
   readonly hasHabits: boolean;
@@ -110,7 +110,7 @@ export function drawStrains(dice: SimRandom): Strains {
   };
 }
 
-/** `isPlain`: the run has no Java members, reconfigs or guests. */
+/** `isPlain`: the run has no Java members, reconfigs or unlisted observers. */
 export function strained(shape: Shape, strains: Strains, isPlain: boolean): Shape {
   const { copyLimits, keepsClients, losesDisks, syncLimit, timeoutTicks } = strains;
   const { tickMs, ballast } = copyLimits === null ? shape : SLOW_COPY;

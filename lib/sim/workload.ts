@@ -68,7 +68,7 @@ export class SimClient {
   /** No fault makes a server silent, so each must answer in time or close the connection. */
   expectsAnswers = false;
   /** It makes every second connection to one of these. */
-  guests: readonly Door[] = [];
+  unlistedObservers: readonly Door[] = [];
   /** It connects only to this member. Null: to any. */
   home: Node | null = null;
   readonly habit: Habit;
@@ -78,7 +78,7 @@ export class SimClient {
   #syncedAt: Millis | null = null;
   #highest: Zxid = 0n;
   #node: Node | null = null;
-  #guest: Door | null = null;
+  #unlistedObserver: Door | null = null;
   /** The server it is connected to. A member that closes its clients begins another one. */
   #server: object | null = null;
   #isAtZkpeer = false;
@@ -147,7 +147,7 @@ export class SimClient {
 
   /** Of its latest connection. */
   get serverHost(): string {
-    return (this.#guest ?? this.#node)?.host ?? "";
+    return (this.#unlistedObserver ?? this.#node)?.host ?? "";
   }
 
   /** Its latest connection is not to a Java server. */
@@ -204,9 +204,9 @@ export class SimClient {
   }
 
   /** Uses only members from now on. */
-  leaveGuests(): void {
-    this.guests = [];
-    if (this.#guest !== null) this.move();
+  leaveUnlistedObservers(): void {
+    this.unlistedObservers = [];
+    if (this.#unlistedObserver !== null) this.move();
   }
 
   /** Called at the end: the watches must have reported the last change of each node. */
@@ -273,8 +273,8 @@ export class SimClient {
   #state(session: ClientSession, state: SessionState): void {
     if (session !== this.session) return;
     if (state === "connected") {
-      this.#server = (this.#guest ?? this.#node)?.peer?.server ?? null;
-      this.#isAtZkpeer = this.#guest !== null || this.#node?.lastKind === "zkpeer";
+      this.#server = (this.#unlistedObserver ?? this.#node)?.peer?.server ?? null;
+      this.#isAtZkpeer = this.#unlistedObserver !== null || this.#node?.lastKind === "zkpeer";
       this.sessions.set(session.id, this.sessions.get(session.id) ?? false);
       this.#cluster.world.count("session connected");
       if (this.#readsAtOnce && !this.isStopped) {
@@ -299,9 +299,11 @@ export class SimClient {
     if (!this.#link.isIdle) return;
     const random = this.#random;
     const node = this.home ?? random.pick(this.#cluster.nodes);
-    this.#guest = this.guests.length > 0 && random.oneIn(2) ? random.pick(this.guests) : null;
-    this.#node = this.#guest === null ? node : null;
-    this.#link.dial({ host: (this.#guest ?? node).host, port: CLIENT_PORT }, 2000);
+    this.#unlistedObserver = this.unlistedObservers.length > 0 && random.oneIn(2)
+      ? random.pick(this.unlistedObservers)
+      : null;
+    this.#node = this.#unlistedObserver === null ? node : null;
+    this.#link.dial({ host: (this.#unlistedObserver ?? node).host, port: CLIENT_PORT }, 2000);
   }
 
   #later(): void {

@@ -1,4 +1,5 @@
-// What a guest's side link reads of a leader's answer, and how it ends. The test plays the leader.
+// What an unlisted observer's side link reads of a leader's answer, and how it ends. The test plays
+// the leader.
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
@@ -48,7 +49,7 @@ function ask(extent = "all", hasLeader = true) {
     limit: (exceeded) => keep("exceeded", exceeded),
   };
   const source = sourceOf({
-    guest: { sideLink: () => hasLeader ? side : null },
+    unlistedObserver: { sideLink: () => hasLeader ? side : null },
     newClock: () => new SimClock(new Process(world, "observer"), { offset: 0 }),
   });
   asked.question = source.askMissed(zx(5, 1), extent, ({ txns, ...rest }) => {
@@ -122,12 +123,12 @@ describe("a question for missed transactions", () => {
   });
 });
 
-it("the source of a feed shows the present state of a guest, and passes on requests", () => {
-  assert.throws(() => sourceOf({ guest: null }), /is a guest/);
+it("the source of a feed shows the present state of its observer, and passes on requests", () => {
+  assert.throws(() => sourceOf({ unlistedObserver: null }), /is an unlisted observer/);
   const calls = [];
   const call = (...args) => calls.push(args);
-  const guest = { epoch: 5n, askSnapshot: call, fellBehind: call };
-  const peer = { guest, store: { dirs: { logs: "/data" } } };
+  const unlistedObserver = { epoch: 5n, askSnapshot: call, fellBehind: call };
+  const peer = { unlistedObserver, store: { dirs: { logs: "/data" } } };
   const source = sourceOf(peer, new MemoryDisk());
   Object.assign(peer, { tree: null, replica: { isStale: true, missesDigest: false } });
   const { tree, epoch, isReceiving, missesDigest } = source;

@@ -60,14 +60,14 @@ function folderOf(dir) {
 const onLoop = (calls) => calls.filter(([where]) => where === "loop");
 const kindsOf = (calls) => new Set(calls.map(([, call]) => call));
 
-function startGuest(mixed, runtime, env) {
-  const dir = join(mixed.dir, "guest");
+function startUnlisted(mixed, runtime, env) {
+  const dir = join(mixed.dir, "unlisted");
   const args = ["--changes", "--data-dir", dir];
   const list = mixed.seats.slice(0, 3).map((at) =>
     `${at.host}:${at.quorumPort}:${at.electionPort}`
   );
   const child = startChild([...zkpeerCommand(runtime), "observe", list.join(), ...args], {
-    logFile: join(mixed.dir, "guest.log"),
+    logFile: join(mixed.dir, "unlisted.log"),
     cwd: ownPath("."),
     env: env,
   });
@@ -100,9 +100,9 @@ for (const runtime of rows(["deno", "node"], ["deno"])) {
       const source = ownPath("tests/support/servers/frozen_disk.c");
       execFileSync("gcc", ["-shared", "-fPIC", "-o", env.LD_PRELOAD, source]);
       await mixed.startAll();
-      const guest = startGuest(mixed, runtime, env);
-      t.after(() => guest.child.kill("SIGKILL"));
-      await eventually(() => /joined server/.test(guest.child.log()), guest.child.log);
+      const observer = startUnlisted(mixed, runtime, env);
+      t.after(() => observer.child.kill("SIGKILL"));
+      await eventually(() => /joined server/.test(observer.child.log()), observer.child.log);
 
       const leader = await mixed.leader();
       const [follower, other] = [1, 2, 3].filter((sid) => sid !== leader);
@@ -125,9 +125,12 @@ for (const runtime of rows(["deno", "node"], ["deno"])) {
       };
       const logOf = (sid) => mixed.server(sid).log();
       const says = (sid, text) => eventually(() => text.test(logOf(sid)), () => logOf(sid));
-      const guestShows = async (path) => {
+      const observerShows = async (path) => {
         await clients[0].create(path);
-        await eventually(() => guest.child.log().includes(path), `the guest shows ${path}`);
+        await eventually(
+          () => observer.child.log().includes(path),
+          `the unlisted observer shows ${path}`,
+        );
       };
       /** Member `other` misses more than the leader has in memory, and then gets it all. */
       const rejoin = async (by) => {
@@ -148,7 +151,7 @@ for (const runtime of rows(["deno", "node"], ["deno"])) {
       for (const call of ["open", "close", "write", "flush", "stat", "statfs", "readdir"]) {
         assert.ok(atStart.has(call), `${call} is not among ${[...atStart]}`);
       }
-      for (const folder of [...folders.values(), guest.folder]) folder.calls();
+      for (const folder of [...folders.values(), observer.folder]) folder.calls();
 
       // Everything that uses the disk, up to its end.
       await write(1200);
@@ -185,12 +188,13 @@ for (const runtime of rows(["deno", "node"], ["deno"])) {
         const snapshots = frozen.map((sid) => page(sid, "/commands/snapshot"));
         for (const sid of frozen) await askAll(sid);
         await write(450);
-        // A guest leaves when its disk is 10 s behind, so it is frozen only for two writes.
-        await guestShows(`/before-${frozen[0]}`);
-        guest.folder.freeze(true);
-        await guestShows(`/frozen-${frozen[0]}`);
-        await guestShows(`/still-frozen-${frozen[0]}`);
-        for (const folder of [guest.folder, ...all]) folder.freeze(false);
+        // An unlisted observer leaves when its disk is 10 s behind, so it is frozen only for two
+        // writes.
+        await observerShows(`/before-${frozen[0]}`);
+        observer.folder.freeze(true);
+        await observerShows(`/frozen-${frozen[0]}`);
+        await observerShows(`/still-frozen-${frozen[0]}`);
+        for (const folder of [observer.folder, ...all]) folder.freeze(false);
         for (const { status } of await Promise.all(snapshots)) assert.equal(status, 200);
       }
 
@@ -199,9 +203,9 @@ for (const runtime of rows(["deno", "node"], ["deno"])) {
         assert.doesNotMatch(logOf(sid).split("- broadcast").slice(-1)[0], /LOOKING/);
         assert.deepEqual(onLoop(folders.get(sid).calls()), []);
       }
-      const ofGuest = guest.folder.calls();
-      assert.deepEqual([onLoop(ofGuest), kindsOf(ofGuest).has("write")], [[], true]);
-      await guest.child.stop();
+      const ofObserver = observer.folder.calls();
+      assert.deepEqual([onLoop(ofObserver), kindsOf(ofObserver).has("write")], [[], true]);
+      await observer.child.stop();
     });
   });
 }

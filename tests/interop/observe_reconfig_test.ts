@@ -22,45 +22,54 @@ const settings = {
 const placeOf = ({ host, quorumPort, electionPort }) => `${host}:${quorumPort}:${electionPort}`;
 const lineOf = (m) => `server.${m.sid}=${placeOf(m)}:participant;${m.host}:${m.clientPort}`;
 
-it("a guest prints every change while reconfig replaces all Java members", { skip }, async () => {
-  const dir = mkdtempSync(join(tmpdir(), "zkpeer-observe-reconfig-"));
-  const java = await ensemble([version, version, { version, joinsLater: true }], { dir, settings });
-  const [first, , added] = java.members;
-  let observer, zk;
-  try {
-    await java.start(added.sid, { wait: false });
-    observer = await startObserver(dir, placeOf(first), "--changes", "--data");
-    await added.server?.waitServing();
-    zk = connect(fourTimes(`${added.host}:${added.clientPort}`).join(","), { timeoutMs: 120_000 });
-    const write = async () => {
-      await unbroken(() => zk.set("/", null));
-      const { mzxid } = (await unbroken<{ stat }>(() => zk.get("/"))).stat;
-      await observer.reached(mzxid);
-      return mzxid;
-    };
-    await write();
-    for (const members of [java.members, [added]]) {
-      await unbroken(() => zk.reconfig({ members: members.map(lineOf) }));
+it(
+  "an unlisted observer prints every change while reconfig replaces all Java members",
+  { skip },
+  async () => {
+    const dir = mkdtempSync(join(tmpdir(), "zkpeer-observe-reconfig-"));
+    const java = await ensemble([version, version, { version, joinsLater: true }], {
+      dir,
+      settings,
+    });
+    const [first, , added] = java.members;
+    let observer, zk;
+    try {
+      await java.start(added.sid, { wait: false });
+      observer = await startObserver(dir, placeOf(first), "--changes", "--data");
+      await added.server?.waitServing();
+      zk = connect(fourTimes(`${added.host}:${added.clientPort}`).join(","), {
+        timeoutMs: 120_000,
+      });
+      const write = async () => {
+        await unbroken(() => zk.set("/", null));
+        const { mzxid } = (await unbroken<{ stat }>(() => zk.get("/"))).stat;
+        await observer.reached(mzxid);
+        return mzxid;
+      };
       await write();
+      for (const members of [java.members, [added]]) {
+        await unbroken(() => zk.reconfig({ members: members.map(lineOf) }));
+        await write();
+      }
+      await Promise.all([1, 2].map((sid) => java.stop(sid, "SIGKILL")));
+      const last = await write();
+      const config = new TextDecoder().decode((await zk.get("/zookeeper/config")).data);
+      assert.deepEqual(config.match(/^server.*/gm), [lineOf(added)]);
+      await zk.close();
+      await observer.reached(last + 1n); // the end of the session
+      assert.equal((await observer.child.stop()).code, 0, observer.child.log());
+      assert.match(observer.child.log(), /joined server [12] [^]*joined server 3 /);
+      await java.stopAll();
+      const logged = loggedAfter(observer.from, added.dataDir);
+      assert.ok(logged.filter(({ type }) => type === "reconfig").length >= 2);
+      assert.deepEqual(observer.changes(), logged);
+    } catch (cause) {
+      throw new Error(`${cause}\n${observer?.child.log()}`, { cause });
+    } finally {
+      zk?.abandon();
+      await observer?.child.stop();
+      await java.stopAll();
+      rmSync(dir, { recursive: true, force: true });
     }
-    await Promise.all([1, 2].map((sid) => java.stop(sid, "SIGKILL")));
-    const last = await write();
-    const config = new TextDecoder().decode((await zk.get("/zookeeper/config")).data);
-    assert.deepEqual(config.match(/^server.*/gm), [lineOf(added)]);
-    await zk.close();
-    await observer.reached(last + 1n); // the end of the session
-    assert.equal((await observer.child.stop()).code, 0, observer.child.log());
-    assert.match(observer.child.log(), /joined server [12] [^]*joined server 3 /);
-    await java.stopAll();
-    const logged = loggedAfter(observer.from, added.dataDir);
-    assert.ok(logged.filter(({ type }) => type === "reconfig").length >= 2);
-    assert.deepEqual(observer.changes(), logged);
-  } catch (cause) {
-    throw new Error(`${cause}\n${observer?.child.log()}`, { cause });
-  } finally {
-    zk?.abandon();
-    await observer?.child.stop();
-    await java.stopAll();
-    rmSync(dir, { recursive: true, force: true });
-  }
-});
+  },
+);

@@ -3,6 +3,6 @@
 import { testRollingRestarts } from "../support/clients/observer_clients.ts";
 import { rows } from "../support/rows.ts";
 
-for (const kind of rows(["listed", "guest"], ["guest"])) {
+for (const kind of rows(["listed", "unlisted"], ["unlisted"])) {
   testRollingRestarts({ kind, java: "3.9.5", rounds: 1, writes: true });
 }

@@ -50,7 +50,7 @@ async function stopUnderLoad(mixed, child, parent, clients) {
 it("beside a Java leader", { skip }, async (t) => {
   const dir = mkdtempSync(join(tmpdir(), "zkpeer-stop-"));
   const host = await loopback();
-  const [securePort, guestPort] = await freePorts(2, host);
+  const [securePort, observerPort] = await freePorts(2, host);
   const root = issue({ name: "Root", isCa: true, keyType: "rsa" });
   const own = issue({ name: "own", issuer: root, hosts: [host, "127.0.0.1"], keyType: "rsa" });
   const tls = {
@@ -83,16 +83,16 @@ it("beside a Java leader", { skip }, async (t) => {
       const list = mixed.seats.map((s) =>
         `${s.sid}=${host}:${s.quorumPort}:${s.electionPort};${s.clientPort}`
       );
-      const guest = startChild(
-        [...zkpeerCommand(), "observe", list.join(), "--client-port", `${host}:${guestPort}`],
-        { logFile: join(dir, "guest.log") },
+      const observer = startChild(
+        [...zkpeerCommand(), "observe", list.join(), "--client-port", `${host}:${observerPort}`],
+        { logFile: join(dir, "unlisted.log") },
       );
       try {
-        const mode = () => fourLetter(guestPort, "srvr", host).catch(() => "");
-        await eventually(async () => (await mode()).includes("Mode: "), () => guest.log());
-        await stopUnderLoad(mixed, guest, "/guest", clientsOf(guestPort));
+        const mode = () => fourLetter(observerPort, "srvr", host).catch(() => "");
+        await eventually(async () => (await mode()).includes("Mode: "), () => observer.log());
+        await stopUnderLoad(mixed, observer, "/unlisted", clientsOf(observerPort));
       } finally {
-        await guest.stop();
+        await observer.stop();
       }
     });
 

@@ -26,8 +26,8 @@ it("branches.ts prints the places that the simulator never runs", () => {
 
 it("mutants.ts fails only for a mutant that nothing finds", () => {
   const rows: [name: string, seeds: string, row: RegExp, status: number][] = [
-    ["a guest sends its list", "0", /\| none \| none of 0 \|/, 1],
-    ["a guest sends its list", "20", /\| none \| \d+ \|/, 0],
+    ["an unlisted observer sends its list", "0", /\| none \| none of 0 \|/, 1],
+    ["an unlisted observer sends its list", "20", /\| none \| \d+ \|/, 0],
     ["acknowledges before the flush", "0", /\| ahead_of_commit \| none of 0 \|/, 0],
   ];
   for (const [name, seeds, row, wanted] of rows) {

@@ -1,5 +1,5 @@
-// A machine beside a simulated ensemble that runs `zkpeer observe --backup`: the guest, the feed and
-// the recorder of production. Its disk survives its processes.
+// A machine beside a simulated ensemble that runs `zkpeer observe --backup`: the unlisted observer,
+// the feed and the recorder of production. Its disk survives its processes.
 
 import { writeDataDir } from "../../lib/tools/backup/rebuild.ts";
 import { Recorder, type RecorderOptions } from "../../lib/tools/backup/recorder.ts";
@@ -8,7 +8,7 @@ import { type Fault, isFault } from "../../lib/base/errors.ts";
 import { epochOf } from "../../lib/base/ids.ts";
 import { atOnce } from "../../lib/base/steps.ts";
 import { sourceOf } from "../../lib/tools/feed/peer_source.ts";
-import { guestConfig } from "../../lib/server/peer/guest/config.ts";
+import { unlistedObserverConfig } from "../../lib/server/peer/unlisted_observer/config.ts";
 import { Peer, type PeerPorts } from "../../lib/server/peer/peer.ts";
 import { type Cluster, memberLine } from "../../lib/sim/cluster.ts";
 import { SimDisk, SimStorage } from "../../lib/sim/disk.ts";
@@ -83,7 +83,13 @@ export class BackupMachine {
   #join(ports: PeerPorts, dataDir: string, resumption: Resumption): void {
     const members = this.#cluster.voters.map(({ sid }) => memberLine(sid, false));
     const settings = ["diskReserveSize=0"];
-    const config = guestConfig({ members, settings, dataDir, isKept: false, random: ports.random });
+    const config = unlistedObserverConfig({
+      members,
+      settings,
+      dataDir,
+      isKept: false,
+      random: ports.random,
+    });
     const failed = (fault: Fault): void => this.#failed(fault);
     this.peer = new Peer(config, ports, {
       failed,

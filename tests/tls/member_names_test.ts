@@ -76,7 +76,7 @@ const ADDRESSES = { zk1: ["192.0.2.1", "192.0.2.11"], zk1b: ["no address"], next
 function judged(certificate, address) {
   const roster = {
     memberships: [linesOf("zk1", "zk1b", "0.0.0.0"), linesOf("next")],
-    allowedNames: ["guest"],
+    allowedNames: ["unlisted"],
   };
   const names = new MemberNames({ memberships: [], allowedNames: [] }, {
     shownAs: () => first,
@@ -94,7 +94,7 @@ const CALLERS = [
   ["names a listed host", certificateFor("client", "zk1"), ELSEWHERE, true],
   ["names a member's second host", certificateFor("zk1b"), ELSEWHERE, true],
   ["names a host of the proposed membership", certificateFor("next"), ELSEWHERE, true],
-  ["has an allowed name", certificateFor("guest"), ELSEWHERE, true],
+  ["has an allowed name", certificateFor("unlisted"), ELSEWHERE, true],
   ["names another host", certificateFor("client"), ELSEWHERE, false],
   ["names the address that stands for all", certificateFor("0.0.0.0"), ELSEWHERE, false],
   ["shows our own certificate", first, ELSEWHERE, true],

@@ -31,7 +31,7 @@ export const AREAS: readonly (readonly [sources: string[], tests: string[]])[] =
   [["server/admin/silence.ts", "server/admin/unknowns.ts"], ["remote/silence_test"]],
   [["server/admin/usage_page.ts"], ["cli/top"]],
   [["server/auth/"], ["requests/sasl"]],
-  [["server/peer/guest/"], ["peer/guest", "sim/guests"]],
+  [["server/peer/unlisted_observer/"], ["peer/unlisted_observer", "sim/unlisted_observers"]],
   [["server/peer/self_test/"], ["sim/verdict"]],
   [["server/requests/accounting.ts"], ["cli/top"]],
   [["server/requests/inspect.ts"], ["admin/four_letter", "admin/pages"]],

@@ -765,7 +765,7 @@ export const GUARD_MUTANTS = rows<string>(
     "server/requests/server.ts",
     "outer ?? client.host",
     "client.host",
-    "peer/guest_clients",
+    "peer/unlisted_observer_clients",
   ],
   [
     "an observer does not ask whom the members admit",
@@ -784,13 +784,13 @@ export const GUARD_MUTANTS = rows<string>(
   [
     "an observer believes another observer",
     "tools/observe/admission.ts",
-    "!isVoter(guest, reception)",
+    "!isVoter(observer, reception)",
     "false",
     "system/cli/observe_witness",
   ],
   [
     "an observer serves before a voter has answered",
-    "server/peer/guest/guest.ts",
+    "server/peer/unlisted_observer/unlisted_observer.ts",
     " && this.#clearance !== null",
     "",
     "system/cli/observe_witness",
@@ -1144,7 +1144,7 @@ export const GUARD_MUTANTS = rows<string>(
     "server/peer/replica.ts",
     " && isSameState(this.#tree, tree)",
     "",
-    "peer/guest_clients",
+    "peer/unlisted_observer_clients",
   ],
   // security.md
   [

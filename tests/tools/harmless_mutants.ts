@@ -33,7 +33,7 @@ export const HARMLESS: Readonly<Record<string, string>> = {
     "step catches the fault, and uses only its message",
   'server/zab/serving/learners.ts: learner.stage === "catchingUp" && learner.plan !== null → learner.stage === "catchingUp" || learner.plan !== null':
     "it weakens an assertion that always holds",
-  'server/peer/guest/guest.ts: "TIMEOUT" → ""':
+  'server/peer/unlisted_observer/unlisted_observer.ts: "TIMEOUT" → ""':
     "#connect only asks whether the code is LENGTH, and logs the message",
   "server/peer/member.ts: lastSeen !== null → true":
     "in reconfigProposed: an assertion that always holds",

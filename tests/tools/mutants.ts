@@ -25,14 +25,14 @@ export interface Mutant {
   readonly isReconfig?: boolean;
   /** Only seeds with Java members can find it. */
   readonly hasJava?: boolean;
-  /** Only seeds with guests can find it. */
-  readonly hasGuests?: boolean;
+  /** Only seeds with unlisted observers can find it. */
+  readonly hasUnlisted?: boolean;
   /** Only the seeds of tests/sim/verdict_run.ts can find it. */
   readonly isVerdict?: boolean;
 }
 
-/** Changes of guest/search.ts by which each question carries this membership. */
-const guestTells = (membership: string): Mutant["changes"] => [
+/** Changes of unlisted_observer/search.ts by which each question carries this membership. */
+const observerTells = (membership: string): Mutant["changes"] => [
   ["const ROUND_MIN", 'import { configText } from "../../config/config.ts";\nconst ROUND_MIN'],
   [
     "!== false) continue;",
@@ -41,7 +41,7 @@ const guestTells = (membership: string): Mutant["changes"] => [
   [
     "(QUESTION, 40)",
     "({ ...QUESTION, config: this.text }, this.text ? 44 : 40)",
-    "server/peer/guest/informant.ts",
+    "server/peer/unlisted_observer/informant.ts",
   ],
 ];
 
@@ -678,26 +678,26 @@ export const MUTANTS: readonly Mutant[] = [
     changes: [['return hasMoved ? "a reconfig moved the leader" : null', "return null"]],
   },
   {
-    name: "a guest takes the next id above those of its list",
-    file: "server/peer/guest/guest.ts",
-    hasGuests: true,
+    name: "an unlisted observer takes the next id above those of its list",
+    file: "server/peer/unlisted_observer/unlisted_observer.ts",
+    hasUnlisted: true,
     changes: [[
-      "sid: GUEST_SID,",
+      "sid: UNLISTED_SID,",
       "sid: [...this.#config.membership.members.keys()].sort().at(-1) + 1n,",
     ]],
   },
   {
-    name: "a guest sends its list as a membership",
-    file: "server/peer/guest/search.ts",
-    hasGuests: true,
-    changes: guestTells("this.#config.membership"),
+    name: "an unlisted observer sends its list as a membership",
+    file: "server/peer/unlisted_observer/search.ts",
+    hasUnlisted: true,
+    changes: observerTells("this.#config.membership"),
   },
   {
-    name: "a guest sends the membership that it has learned",
-    file: "server/peer/guest/search.ts",
-    hasGuests: true,
+    name: "an unlisted observer sends the membership that it has learned",
+    file: "server/peer/unlisted_observer/search.ts",
+    hasUnlisted: true,
     isReconfig: true,
-    changes: guestTells("this.#known"),
+    changes: observerTells("this.#known"),
   },
   {
     name: "the verdict does not read the self-tests",
@@ -835,7 +835,7 @@ export function tryScript({ runScript }: Build, name: string): string | null {
 
 /** The first scenario with a violated check, else the first with a different trace. */
 function huntByScript(built: Build, mutant: Mutant): Found | null {
-  const needsSeed = mutant.isReconfig || mutant.hasGuests || mutant.isVerdict;
+  const needsSeed = mutant.isReconfig || mutant.hasUnlisted || mutant.isVerdict;
   if (needsSeed) return null;
   let weak: Found | null = null;
   for (const name of readdirSync(SCRIPTS).filter((file) => file.endsWith(".txt")).sort()) {
@@ -852,7 +852,7 @@ function huntByScript(built: Build, mutant: Mutant): Found | null {
 async function huntBySeed(
   { runSeed, runVerdict }: Build,
   seedsMax: number,
-  { isReconfig: reconfig, hasGuests: guests, hasJava: java, isVerdict }: Mutant,
+  { isReconfig: reconfig, hasUnlisted: guests, hasJava: java, isVerdict }: Mutant,
 ): Promise<Found | null> {
   for (let seed = 1; seed <= seedsMax; seed++) {
     let what: string | undefined;
@@ -889,8 +889,8 @@ const HEAD = `# Deliberate bugs, and what finds them
 
 Each mutant is a copy of lib/ with one bug in it. The simulator runs the scenarios of fixtures/scripts
 on it, and seeds from 1 on, of one minute of faults each. Bugs of the membership are looked for with
-\`--reconfig\`, those of guests with \`--guests\`, and those of the verdict with the seeds of
-tests/sim/verdict_run.ts.
+\`--reconfig\`, those of unlisted observers with \`--guests\`, and those of the verdict with the
+seeds of tests/sim/verdict_run.ts.
 
 \`npx tsx tests/tools/mutants.ts NAME\` prints what the checks say about a bug. With \`--write\`, it
 renews its row.

@@ -17,8 +17,8 @@ import { processLine, processReportIn } from "../../lib/server/admin/process_rep
 import { treeLine, treeReportIn } from "../../lib/server/admin/tree_report.ts";
 import { Input } from "../../lib/codec/bytes/input.ts";
 import { Output } from "../../lib/codec/bytes/output.ts";
-import { drawGuestId, isGuestId } from "../../lib/server/peer/guest/ids.ts";
-import { Informant } from "../../lib/server/peer/guest/informant.ts";
+import { drawUnlistedId, isUnlistedId } from "../../lib/server/peer/unlisted_observer/ids.ts";
+import { Informant } from "../../lib/server/peer/unlisted_observer/informant.ts";
 import { testElectionPort } from "../../lib/server/peer/self_test/test_connection.ts";
 import { readQuorumPacket, writeQuorumPacket } from "../../lib/codec/records/quorum.ts";
 import { readFacts } from "../../lib/tools/remote/facts.ts";
@@ -354,14 +354,14 @@ const CHECKS = {
       assert.equal(answerTo(samples[at]), 2n);
     });
   },
-  "guest's id"([sample]) {
+  "unlisted observer's id"([sample]) {
     const sid = BigInt(`0x${sample}`);
-    assert.deepEqual([isGuestId(sid), isGuestId(sid - 1n)], [true, false]);
-    assert.equal(drawGuestId({ below: () => 0 }), sid);
+    assert.deepEqual([isUnlistedId(sid), isUnlistedId(sid - 1n)], [true, false]);
+    assert.equal(drawUnlistedId({ below: () => 0 }), sid);
   },
-  "guest's question"([sample]) {
+  "unlisted observer's question"([sample]) {
     const stage = new Stage();
-    const sid = BigInt(`0x${SAMPLES["guest's id"][0]}`);
+    const sid = BigInt(`0x${SAMPLES["unlisted observer's id"][0]}`);
     const to = { host: stage.leader.host, port: ELECTION_PORT };
     const answer = stage.wait((done) => new Informant(to, sid, 1000, stage.stranger).ask(done));
     assert.ok(stage.sent.includes(sample));

@@ -898,7 +898,7 @@ describe("a server whose leader is silent", () => {
     assert.deepEqual(effects, [{ type: "vote", to: 1n, notification: heard({ leader: 2n }) }]);
   });
 
-  it("as an observer or a guest, gets an answer to each question at once", () => {
+  it("as a listed or unlisted observer, gets an answer to each question at once", () => {
     for (const question of [QUESTION, { leader: NOBODY, zxid: NOBODY, electionEpoch: 0n }]) {
       const election = settled(1n);
       assert.deepEqual([10, 11].map((now) => notified(election, 9n, question, now).length), [1, 1]);

@@ -46,7 +46,7 @@ Exit codes: 0 done, 1 there is data, 2 arguments or configuration, 3 a server ru
     if (!result.ok && myid === null) {
       result = localConfig(io, {
         ...input,
-        guestId: () => NO_MEMBER,
+        unlistedId: () => NO_MEMBER,
       });
     }
     if (!result.ok) {

@@ -22,8 +22,8 @@ export class CompareView implements View {
     this.#znodesMax = znodesMax;
   }
 
-  joined({ guest, tree }: Peer): void {
-    if (guest === null || tree === null) return;
+  joined({ unlistedObserver, tree }: Peer): void {
+    if (unlistedObserver === null || tree === null) return;
     const { io, end } = this.#context;
     if (this.#running !== null) io.stdout.write("the leader was lost: comparing again\n");
     this.#running = new AbortController();
@@ -31,7 +31,14 @@ export class CompareView implements View {
     const say = (line: string): void => {
       if (!signal.aborted) io.stdout.write(`${line}\n`);
     };
-    compareMembers({ guest, tree, members: this.#members, znodesMax: this.#znodesMax, signal, say })
+    compareMembers({
+      unlistedObserver,
+      tree,
+      members: this.#members,
+      znodesMax: this.#znodesMax,
+      signal,
+      say,
+    })
       .then((outcome) => signal.aborted || end(CODES[outcome]));
   }
 

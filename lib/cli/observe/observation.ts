@@ -11,8 +11,8 @@ import { hex, type Zxid } from "../../base/ids.ts";
 import type { Config } from "../../server/config/config.ts";
 import { exitCodeOf, exitWithin } from "../../host/system/process.ts";
 import { onQuitSignal } from "../../host/system/harmless_signals.ts";
-import type { Guest } from "../../server/peer/guest/guest.ts";
-import { GUEST_SID } from "../../server/peer/guest/ids.ts";
+import type { UnlistedObserver } from "../../server/peer/unlisted_observer/unlisted_observer.ts";
+import { UNLISTED_SID } from "../../server/peer/unlisted_observer/ids.ts";
 import { STATE_TEXT, stateOf } from "../../server/peer/operators/state_report.ts";
 import { Peer } from "../../server/peer/peer.ts";
 import type { PeerPorts } from "../../server/peer/peer.ts";
@@ -156,7 +156,7 @@ export class Observation {
 
   /** Ctrl-Z. A Java leader that sends a snapshot would wait for a stopped process without limit. */
   readonly #suspend = (): void => {
-    this.#peer.guest?.fellBehind("the process was suspended");
+    this.#peer.unlistedObserver?.fellBehind("the process was suspended");
     setTimeout(() => process.kill(process.pid, "SIGSTOP"), CLOSING_MS);
   };
 
@@ -166,34 +166,36 @@ export class Observation {
   }
 
   #joined(): void {
-    const { guest, tree } = this.#peer;
-    if (guest === null || guest.leaderAddress === null || tree === null) return;
+    const { unlistedObserver, tree } = this.#peer;
+    if (unlistedObserver === null || unlistedObserver.leaderAddress === null || tree === null) {
+      return;
+    }
     this.#stopHint();
-    if (this.#admission === null) this.#sayJoined(guest);
-    else if (!this.#isAsking) void this.#ask(this.#admission, guest);
+    if (this.#admission === null) this.#sayJoined(unlistedObserver);
+    else if (!this.#isAsking) void this.#ask(this.#admission, unlistedObserver);
     this.#metrics?.joined(this.#peer);
     this.#view.joined(this.#peer);
   }
 
-  async #ask(admission: Admission, guest: Guest): Promise<void> {
+  async #ask(admission: Admission, unlistedObserver: UnlistedObserver): Promise<void> {
     this.#isAsking = true;
-    const answer = await admission.decide(guest, this.#note);
+    const answer = await admission.decide(unlistedObserver, this.#note);
     if (this.#peer.isStopped) return;
     if (answer instanceof Fault) return this.#failed(answer);
     this.#admission = null;
-    guest.clear(answer);
-    this.#sayJoined(guest);
+    unlistedObserver.clear(answer);
+    this.#sayJoined(unlistedObserver);
   }
 
   /** Users take this line as the sign that the client port serves. */
-  #sayJoined({ epoch, leader, leaderAddress }: Guest): void {
+  #sayJoined({ epoch, leader, leaderAddress }: UnlistedObserver): void {
     if (epoch === null || leaderAddress === null) return;
     this.#isJoined = true;
     const zxid = hex(this.#peer.replica.tree.lastZxid);
     this.#say(
       `joined server ${leader} (${
         addressText(leaderAddress)
-      }) as observer ${GUEST_SID}, zxid ${zxid}`,
+      }) as observer ${UNLISTED_SID}, zxid ${zxid}`,
     );
   }
 
@@ -221,8 +223,8 @@ export class Observation {
   }
 
   #noLeader(): void {
-    if (this.#peer.guest?.lacksLeader !== true) return this.#expectLeader();
-    const { membership } = this.#peer.guest ?? this.#config;
+    if (this.#peer.unlistedObserver?.lacksLeader !== true) return this.#expectLeader();
+    const { membership } = this.#peer.unlistedObserver ?? this.#config;
     const members = [...membership.members.values()].map(({ sid, addresses }) =>
       `${sid}=${addresses.map((a) => `${a.host}:${a.quorumPort}:${a.electionPort}`).join("|")}`
     );

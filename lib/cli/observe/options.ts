@@ -2,7 +2,7 @@
 
 import { type Address, parseAddress } from "../../base/address.ts";
 import { parseId } from "../../base/ids.ts";
-import { CATCH_UP_MAX } from "../../server/peer/guest/gap.ts";
+import { CATCH_UP_MAX } from "../../server/peer/unlisted_observer/gap.ts";
 import { parsePlaces, USUAL_PORTS } from "../../tools/remote/target.ts";
 import { parseDuration, parseSize } from "../../base/text/amounts.ts";
 import { type Kind, kind, matching, SIZE, whole, withLoopback } from "../../base/text/kinds.ts";

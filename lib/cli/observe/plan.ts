@@ -10,7 +10,11 @@ import { ANONYMOUS_TLS } from "../../host/tls/anonymous.ts";
 import { Admission, admitsAnonymous } from "../../tools/observe/admission.ts";
 import { memberLinesFrom } from "../../tools/observe/member_lines.ts";
 import { Members } from "../../tools/observe/members.ts";
-import { guestConfig, refused, servesOnlyTls } from "../../server/peer/guest/config.ts";
+import {
+  refused,
+  servesOnlyTls,
+  unlistedObserverConfig,
+} from "../../server/peer/unlisted_observer/config.ts";
 import { type Remote, usesTls } from "../../tools/remote/remote.ts";
 import { memberLines, parsePlaces, USUAL_PORTS } from "../../tools/remote/target.ts";
 import { hostRemote } from "../../host/wiring/connect.ts";
@@ -69,7 +73,7 @@ export async function planOf(
 ): Promise<{ config: Config; members: Members; admission: Admission | null }> {
   const warn = (text: string): void => void io.stderr.write(`warning: ${text}\n`);
   const given = remoteOf(options, io);
-  const config = guestConfig({
+  const config = unlistedObserverConfig({
     path,
     members: servers.length > 0 ? await memberLinesFrom(given, servers, io.signal, warn) : members,
     dataDir,

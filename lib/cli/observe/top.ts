@@ -181,12 +181,12 @@ export class TopView implements View {
 
   /** Asks the members for the addresses of their clients. */
   #ask(now: number): void {
-    const guest = this.#peer?.guest;
-    if (!guest) return;
+    const unlistedObserver = this.#peer?.unlistedObserver;
+    if (!unlistedObserver) return;
     const { members } = this.#options;
     this.#askedAt = now;
     this.#hasStranger = false;
-    for (const place of members.candidates(guest.membership)) {
+    for (const place of members.candidates(unlistedObserver.membership)) {
       const key = addressText(place.client);
       if (this.#asked.has(key)) continue;
       this.#asked.add(key);
@@ -209,7 +209,7 @@ export class TopView implements View {
   #frame(): ObservedFrame {
     const peer = this.#peer;
     const tree = peer?.tree;
-    const leader = this.#isJoined ? peer?.guest?.leader ?? null : null;
+    const leader = this.#isJoined ? peer?.unlistedObserver?.leader ?? null : null;
     const facts: EnsembleFacts = {
       leader: leader === null ? null : `server ${leader}`,
       zxid: tree?.lastZxid ?? 0n,

@@ -273,19 +273,19 @@ const noTrustStore = (prefix: Prefix): Fault =>
   });
 
 /** A member needs only the stores of the directions in which it speaks TLS. */
-function memberStores({ quorumTls, sslQuorum, isGuest }: Config): Stores {
+function memberStores({ quorumTls, sslQuorum, isUnlisted }: Config): Stores {
   const store = (which: Store): StoreFile | null => storeOf(quorumTls, "ssl.quorum", which);
   const accepting = (trust: Store): Stores => portStores(quorumTls, "ssl.quorum", trust, true);
   if (!sslQuorum) return accepting(trustOfServer(quorumTls));
   const clientKeyStore = store("clientKeyStore");
-  if (!isGuest) {
+  if (!isUnlisted) {
     return {
       ...accepting("trustStore"),
       clientKeyStore,
       serverTrustStore: store("serverTrustStore"),
     };
   }
-  // Nobody dials a guest.
+  // Nobody dials an unlisted observer.
   if (clientKeyStore === null) return accepting("trustStore");
   const trustStore = store("trustStore");
   if (trustStore === null) throw noTrustStore("ssl.quorum");
@@ -353,8 +353,11 @@ export const clientsUseTls = (config: Config): boolean =>
 export const adminUsesTls = (config: Config): boolean =>
   config.adminEnabled && (config.adminForceHttps || config.adminPortUnification);
 
-/** Nobody dials a guest, and it does not know by which trust store the members check it. */
-function checkedSides({ isGuest, sslQuorum, quorumTls }: Config): Side[] {
-  if (isGuest) return [];
+/**
+ * Nobody dials an unlisted observer, and it does not know by which trust store the members check
+ * it.
+ */
+function checkedSides({ isUnlisted, sslQuorum, quorumTls }: Config): Side[] {
+  if (isUnlisted) return [];
   return sslQuorum && quorumTls.clientAuth !== "none" ? ["server", "client"] : ["server"];
 }

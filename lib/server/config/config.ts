@@ -66,8 +66,11 @@ export interface Config extends Settings, Leftovers, SaslSettings {
   readonly sid: Sid;
   readonly isObserver: boolean;
   /** An observer that the ensemble's configuration does not name: nobody dials it. */
-  readonly isGuest: boolean;
-  /** For a guest: the most bytes of missed txns that it asks for (peer/guest/gap.ts). */
+  readonly isUnlisted: boolean;
+  /**
+   * For an unlisted observer: the most bytes of missed txns that it asks for
+   * (peer/unlisted_observer/gap.ts).
+   */
   readonly catchUpMax?: number;
   /** The parent folders of `version-2`. */
   readonly dataDir: string;
@@ -115,10 +118,10 @@ export interface ConfigInput {
   /** `--myid`: a number, or `hostname` for the number at the end of `hostname`. */
   readonly myid?: string | null;
   /**
-   * Makes this server a guest: an observer that the configuration does not name. Chooses its id,
+   * Makes this server an unlisted observer, which the configuration does not name. Chooses its id,
    * which no member may have; `myid` does not count then.
    */
-  readonly guestId?: () => Sid;
+  readonly unlistedId?: () => Sid;
   readonly hostname?: string;
   /** The whole path of a file or folder that exists, else null. */
   readonly existing?: (path: string) => string | null;
@@ -287,12 +290,12 @@ function build(
   const found = readMembership(input, plain, entries, rules, report);
   const mode = decideMode(input, plain, found.membership, report);
   const own = mode.sid === null ? undefined : found.membership.members.get(mode.sid);
-  const isGuest = input.guestId !== undefined;
-  // A guest gets its port from an option, so it may have an address without one.
-  const client = isGuest && plain.clientPort === null
+  const isUnlisted = input.unlistedId !== undefined;
+  // An unlisted observer gets its port from an option, so it may have an address without one.
+  const client = isUnlisted && plain.clientPort === null
     ? null
     : mergedClient(plain, own, values, report);
-  const secureClient = isGuest && plain.secureClientPort === null
+  const secureClient = isUnlisted && plain.secureClientPort === null
     ? null
     : secureClientOf(plain, own, values, report);
   const tickTimeMs = plain.tickTimeMs;
@@ -310,14 +313,14 @@ function build(
       `they are ${minSessionTimeoutMs} and ${maxSessionTimeoutMs} ms`,
     );
   }
-  const isObserver = isGuest || own?.role === "observer";
+  const isObserver = isUnlisted || own?.role === "observer";
   const metricsProvider = METRICS_PROVIDERS.get(plain.metricsProviderClass) ?? "default";
   const config: Config = {
     ...plain,
     mode: mode.name,
     sid: mode.sid ?? 0n,
     isObserver,
-    isGuest,
+    isUnlisted,
     peerType: isObserver ? "observer" : "participant",
     dataDir: plain.dataDir,
     dataLogDir: plain.dataLogDir ?? plain.dataDir,

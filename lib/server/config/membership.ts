@@ -36,7 +36,7 @@ export interface MembershipInput {
   readonly readFile: (path: string) => string | null;
   readonly env?: Readonly<Record<string, string | undefined>>;
   readonly myid?: string | null;
-  readonly guestId?: () => Sid;
+  readonly unlistedId?: () => Sid;
   readonly hostname?: string;
 }
 
@@ -178,9 +178,9 @@ export function decideMode(
   membership: Membership,
   report: Report,
 ): Mode {
-  if (input.guestId !== undefined) {
-    // A guest needs only an address to ask.
-    if (membership.members.size > 0) return { name: "quorum", sid: input.guestId() };
+  if (input.unlistedId !== undefined) {
+    // An unlisted observer needs only an address to ask.
+    if (membership.members.size > 0) return { name: "quorum", sid: input.unlistedId() };
     if (!report.hasErrors) {
       const hint = "it needs the server.N lines of its members";
       report.error(null, input.path, "this is not the configuration of an ensemble", hint);

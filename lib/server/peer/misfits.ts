@@ -16,7 +16,7 @@ export function judgeMisfits(config: Config, tree: Tree, disk: Disk, note: Trace
       "would split the ensemble; unless you mean that, start it with the member's zoo.cfg";
     note("warn", "config", text, { file: config.configPath ?? "none", dataDir: config.dataDir });
   }
-  const znodes = config.isGuest ? 0 : tree.unexpiringCount;
+  const znodes = config.isUnlisted ? 0 : tree.unexpiringCount;
   if (znodes === 0) return;
   const claim = `this server cannot expire the znodes with a TTL in its data, ${znodes} of them`;
   throw new Fault("CONFIG", claim, {

@@ -56,7 +56,10 @@ import { AuthenticatedNetwork, MemberSasl } from "./links/member_sasl.ts";
 import type { Config, Member, Membership } from "../config/config.ts";
 import { ClientHold } from "./client_hold.ts";
 import type { CurrentRole } from "./current_role.ts";
-import { Guest, type GuestHandler } from "./guest/guest.ts";
+import {
+  UnlistedObserver,
+  type UnlistedObserverHandler,
+} from "./unlisted_observer/unlisted_observer.ts";
 import { LoneServer } from "./lone_server.ts";
 import { EnsembleMember } from "./member.ts";
 import { MemoryWatch } from "./memory_watch.ts";
@@ -133,7 +136,7 @@ export interface PeerPorts extends Pick<SelfTestPorts, "certificates" | "hasHand
   readonly audit?: AuditSink;
 }
 
-export interface PeerHandler extends GuestHandler, HistoryHandler {
+export interface PeerHandler extends UnlistedObserverHandler, HistoryHandler {
   /** The server cannot continue; everything is closed already. The process must end. */
   failed(fault: Fault, exitCode?: number): void;
   /** A role serves clients, or none does any more (null). For status lines and tests. */
@@ -176,7 +179,7 @@ export class Peer implements RoleContext {
   readonly #clock: Clock;
   clientAddress: BoundAddress | null = null;
   secureClientAddress: BoundAddress | null = null;
-  /** Null before the start, and on a guest. */
+  /** Null before the start, and on an unlisted observer. */
   selfTest: SelfTest | null = null;
   /** One for plain connections and one for TLS. Each listens only if it has an address. */
   readonly #clientPorts: readonly ClientListener[];
@@ -193,7 +196,7 @@ export class Peer implements RoleContext {
   #metrics: MetricsEndpoint | null = null;
   #replica: Replica | null = null;
   #ensemble: EnsembleMember | null = null;
-  #guest: Guest | null = null;
+  #unlistedObserver: UnlistedObserver | null = null;
   #visits: Visits | null = null;
   #current: CurrentRole | null = null;
   #alone: LoneServer | null = null;
@@ -239,7 +242,7 @@ export class Peer implements RoleContext {
     this.hold = new ClientHold(config.maxClientHoldTimeMs, ports.newClock(), ports.note, {
       begins: () => this.#clientPorts.forEach((port) => port.holdBegins()),
       ends: () => this.#clientPorts.forEach((port) => port.holdEnds()),
-      hasQuorumLeft: () => (this.#ensemble ?? this.#guest)?.hasQuorumLeft === true,
+      hasQuorumLeft: () => (this.#ensemble ?? this.#unlistedObserver)?.hasQuorumLeft === true,
     });
     const storeClock = ports.newClock();
     const { disk, random, note, lookAtGarbage } = ports;
@@ -248,7 +251,7 @@ export class Peer implements RoleContext {
       commitLogBytes: committedBytesMax(ports.memoryLimit),
       diffBytes: this.limits.diffBytes,
       waitsWhenEmpty: waitsWhenEmpty(config),
-      unflushedBytesMax: config.mode === "quorum" && !config.isGuest
+      unflushedBytesMax: config.mode === "quorum" && !config.isUnlisted
         ? unflushedBytesMax(ports.memoryLimit)
         : Infinity,
     };
@@ -364,7 +367,7 @@ export class Peer implements RoleContext {
     // next start does not need to be told again (ZOOKEEPER-3781).
     if (recovered.snapshot === null && recovered.lastZxid > 0n) this.#takeFirstSnapshot();
     this.store.tick(now); // the first election must know whether the disk is low
-    if (config.isGuest) return this.#beGuest();
+    if (config.isUnlisted) return this.#beUnlistedObserver();
     this.#ensemble = new EnsembleMember(
       this,
       config,
@@ -393,11 +396,11 @@ export class Peer implements RoleContext {
     );
   }
 
-  #beGuest(): void {
+  #beUnlistedObserver(): void {
     const ports = { ...this.#ports, sasl: this.#memberSasl };
-    this.#guest = new Guest(this, this.config, ports, this.#handler);
-    this.#current = this.#guest.current;
-    this.#guest.start();
+    this.#unlistedObserver = new UnlistedObserver(this, this.config, ports, this.#handler);
+    this.#current = this.#unlistedObserver.current;
+    this.#unlistedObserver.start();
     this.#schedule();
   }
 
@@ -552,11 +555,11 @@ export class Peer implements RoleContext {
   }
 
   /** Null unless this server observes an ensemble that does not name it. */
-  get guest(): Guest | null {
-    return this.#guest;
+  get unlistedObserver(): UnlistedObserver | null {
+    return this.#unlistedObserver;
   }
 
-  /** Null on a standalone server and on a guest. */
+  /** Null on a standalone server and on an unlisted observer. */
   get ensemble(): EnsembleMember | null {
     return this.#ensemble;
   }
@@ -578,7 +581,7 @@ export class Peer implements RoleContext {
     this.selfTest?.stop();
     this.#visits?.stop();
     this.#ensemble?.stop();
-    this.#guest?.stop();
+    this.#unlistedObserver?.stop();
     this.#current?.stop();
     this.hold.closeAll("not_serving");
     this.#server?.stop();
@@ -650,7 +653,7 @@ export class Peer implements RoleContext {
       limits: this.limits,
       tracker,
       local: this.#local,
-      ids: this.#guest?.sessionIds ?? this.#ids,
+      ids: this.#unlistedObserver?.sessionIds ?? this.#ids,
       random: this.#ports.random,
       meters: this.operator.meters,
       turns: this.turns,
@@ -659,7 +662,7 @@ export class Peer implements RoleContext {
       word: (word, mask) => this.operator.word(word, mask),
       acceptTicket: this.#acceptTicket(),
       audit: this.#audit,
-      outerAddress: () => this.#guest?.outerAddress ?? null,
+      outerAddress: () => this.#unlistedObserver?.outerAddress ?? null,
     });
   }
 
@@ -757,7 +760,7 @@ export class Peer implements RoleContext {
         return hold.takesArrivals;
       },
       waitsUntil: (acceptedAt, asked) => {
-        const { members } = (this.#ensemble ?? this.#guest ?? config).membership;
+        const { members } = (this.#ensemble ?? this.#unlistedObserver ?? config).membership;
         const timeoutMs = Math.min(asked, config.maxSessionTimeoutMs);
         return hold.waitsUntil(acceptedAt, timeoutMs, members.size);
       },

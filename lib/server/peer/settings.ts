@@ -239,9 +239,9 @@ export function electorateOf(
 }
 
 /** Whether a member on an empty disk asks the others before it votes (empty_voter.ts). */
-export function waitsWhenEmpty({ mode, isGuest, dbAutocreate, effective }: Config): boolean {
+export function waitsWhenEmpty({ mode, isUnlisted, dbAutocreate, effective }: Config): boolean {
   const isSet = effective.some(({ key, isSet }) => isSet && key === PLAIN.dbAutocreate);
-  return mode === "quorum" && !isGuest && !(isSet && dbAutocreate);
+  return mode === "quorum" && !isUnlisted && !(isSet && dbAutocreate);
 }
 
 /**

@@ -9,7 +9,7 @@ export interface StoreOptions {
   /** A member of an ensemble never waits for its disk while it serves. */
   readonly mode?: "standalone" | "quorum";
   /** It observes an ensemble that does not name it. */
-  readonly isGuest?: boolean;
+  readonly isUnlisted?: boolean;
   /** How many bytes may wait for a flush that hangs; see StoreHandler.overrun. */
   readonly unflushedBytesMax?: number;
   readonly dataDir: string;

@@ -178,7 +178,7 @@ export class Store {
       () => this.emptiness.pair,
     );
     this.#foreignFiles = new ForeignFiles((dir) => handler.hasLock?.(dir) ?? true);
-    const by = options.mode === "quorum" && !options.isGuest ? "member" : "standalone";
+    const by = options.mode === "quorum" && !options.isUnlisted ? "member" : "standalone";
     this.#marker = new Marker(ports.disk, { snapshots, logs }, by, ports.note);
     this.keeper = new FileKeeper(ports, this.#needed, {
       foreignFiles: this.#foreignFiles,

@@ -91,7 +91,7 @@ export class MemberNames {
    * one: behind NAT, nothing else tells a member without a name from a client.
    */
   judgeDialled(certificate: Certificate, { host, port }: Address): string | null {
-    // A guest also dials the members that it has only heard of.
+    // An unlisted observer also dials the members that it has only heard of.
     const isNamed = this.knows(certificate, "server") || namesAny(certificate, [host]);
     if (!isNamed && this.needsName("server")) return refusal(certificate, "that host");
     const { der } = certificate;

@@ -9,7 +9,7 @@ import { epochOf, type Zxid } from "../../base/ids.ts";
 import type { Clock, Closable } from "../../ports.ts";
 import { PacketLink } from "../../server/peer/links/packet_link.ts";
 import { MachineLoop } from "../../server/peer/machine_loop.ts";
-import type { SideLink } from "../../server/peer/guest/guest.ts";
+import type { SideLink } from "../../server/peer/unlisted_observer/unlisted_observer.ts";
 import { PacketType } from "../../codec/txn/opcodes.ts";
 import type { Txn } from "../../codec/txn/txn.ts";
 import { txnOf } from "../../codec/wire/packets.ts";

@@ -1,4 +1,4 @@
-// A guest of an ensemble (peer/guest), as the source of a feed.
+// An unlisted observer (peer/unlisted_observer), as the source of a feed.
 
 import { assert } from "../../base/assert.ts";
 import type { Peer } from "../../server/peer/peer.ts";
@@ -9,14 +9,14 @@ import type { Source } from "./source.ts";
 
 /** `peer` has started on `disk`. */
 export function sourceOf(peer: Peer, disk: Disk): Source {
-  const { guest } = peer;
-  assert(guest !== null, "the source of a feed is a guest");
+  const { unlistedObserver } = peer;
+  assert(unlistedObserver !== null, "the source of a feed is an unlisted observer");
   return {
     get tree() {
       return peer.tree;
     },
     get epoch() {
-      return guest.epoch;
+      return unlistedObserver.epoch;
     },
     get isReceiving() {
       return peer.replica.isStale;
@@ -27,12 +27,12 @@ export function sourceOf(peer: Peer, disk: Disk): Source {
     kept: (after, upTo) => keptLog(disk, peer.store.dirs.logs, after, upTo),
     askMissed(after, extent, done) {
       const clock = peer.newClock();
-      const side = guest.sideLink(after);
+      const side = unlistedObserver.sideLink(after);
       if (side !== null) return askMissed(after, extent, side, clock, done);
       clock.wakeAt(clock.now().mono, () => done({ kind: "failed", why: "there is no leader" }));
       return { close: () => clock.wakeAt(null, () => {}) };
     },
-    askSnapshot: (why) => guest.askSnapshot(why),
-    fellBehind: (why, isReady) => guest.fellBehind(why, isReady),
+    askSnapshot: (why) => unlistedObserver.askSnapshot(why),
+    fellBehind: (why, isReady) => unlistedObserver.fellBehind(why, isReady),
   };
 }

@@ -13,7 +13,10 @@ import { Rarely } from "../../base/rarely.ts";
 import type { Millis } from "../../base/time.ts";
 import type { Trace } from "../../base/trace.ts";
 import type { Config } from "../../server/config/config.ts";
-import type { Clearance, Guest } from "../../server/peer/guest/guest.ts";
+import type {
+  Clearance,
+  UnlistedObserver,
+} from "../../server/peer/unlisted_observer/unlisted_observer.ts";
 import type { ConnectionTestResult } from "../../server/peer/self_test/test_connection.ts";
 import { authOptions } from "../../server/peer/settings.ts";
 import { type AnonymousPorts, type Answerer, readAnonymously } from "../remote/anonymous_read.ts";
@@ -60,9 +63,11 @@ export class Admission {
   }
 
   /** Asks until a voter has answered. Fault CONFIG: it refuses. */
-  async decide(guest: Guest, note: Trace["note"]): Promise<Clearance | Fault> {
+  async decide(observer: UnlistedObserver, note: Trace["note"]): Promise<Clearance | Fault> {
     for (;;) {
-      const answer = guest.leader === null ? null : await this.#check(guest, guest.leader, note);
+      const answer = observer.leader === null
+        ? null
+        : await this.#check(observer, observer.leader, note);
       if (answer !== null) return answer;
       await pause(this.#ports, ASK_AGAIN_MS);
     }
@@ -74,12 +79,16 @@ export class Admission {
   }
 
   /** The first voter that answers decides. Null: none has answered. */
-  async #check(guest: Guest, leader: Sid, note: Trace["note"]): Promise<Clearance | Fault | null> {
+  async #check(
+    observer: UnlistedObserver,
+    leader: Sid,
+    note: Trace["note"],
+  ): Promise<Clearance | Fault | null> {
     const silences: string[] = [];
     let tlsPort: string | null = null;
     let isUndecided = false;
     const tried = new Set<string>();
-    for await (const port of this.#options.named ?? this.#clientPorts(guest, leader)) {
+    for await (const port of this.#options.named ?? this.#clientPorts(observer, leader)) {
       const where = addressText(port);
       if (tried.has(where) || isOwnPort(this.#config, port)) continue;
       tried.add(where);
@@ -95,7 +104,7 @@ export class Admission {
       } else if ("why" in reception) {
         passOver(reception.why);
         isUndecided ||= reception.state === "closed" || reception.state === "slow";
-      } else if (!isVoter(guest, reception)) {
+      } else if (!isVoter(observer, reception)) {
         passOver("the server there is not a voter of this ensemble");
       } else if (reception.state === "needs-login") {
         // A refused local session makes no txn, so a refusal counts without one.
@@ -123,11 +132,11 @@ export class Admission {
   }
 
   /** Where members may serve clients, the likeliest first. */
-  async *#clientPorts(guest: Guest, leader: Sid): AsyncGenerator<Address> {
+  async *#clientPorts(observer: UnlistedObserver, leader: Sid): AsyncGenerator<Address> {
     const { clientPort, clientPortAddress, secureClientPort, secureClientPortAddress } =
       this.#config;
     // The leader is known to run.
-    const members = [guest.membership, this.#config.membership]
+    const members = [observer.membership, this.#config.membership]
       .flatMap(({ members }) => [...members.values()])
       .sort((a, b) => Number(b.sid === leader) - Number(a.sid === leader));
     const hosts = members.map(({ addresses }) => addresses[0].host);
@@ -143,9 +152,9 @@ export class Admission {
     yield* portAt(clientPortAddress, hosts[0], clientPort);
     yield* portAt(secureClientPortAddress, hosts[0], secureClientPort);
     for (const sid of new Set(members.map(({ sid }) => sid))) {
-      if (!guest.membership.members.has(sid) || this.#mute.has(sid)) continue;
+      if (!observer.membership.members.has(sid) || this.#mute.has(sid)) continue;
       const result = await new Promise<ConnectionTestResult>((done) =>
-        guest.testConnection(sid, done)
+        observer.testConnection(sid, done)
       );
       if (result.isSeen && result.report === null) this.#mute.add(sid);
       yield* result.clientPorts;
@@ -162,7 +171,10 @@ export class Admission {
  * A session id begins with the id of its server, and a standalone server calls itself 1. Leaders of
  * 3.4 do not tell which ids vote.
  */
-function isVoter({ knowsMembers, membership }: Guest, { session, mode }: Answerer): boolean {
+function isVoter(
+  { knowsMembers, membership }: UnlistedObserver,
+  { session, mode }: Answerer,
+): boolean {
   if (!knowsMembers) return mode === "leader" || mode === "follower";
   return mode !== "standalone" &&
     [...membership.members.values()].some(({ sid, role }) =>

@@ -6,7 +6,7 @@ import { addressText } from "../../base/address.ts";
 import { isFault } from "../../base/errors.ts";
 import { hex, type Sid } from "../../base/ids.ts";
 import { ZkError } from "../../client/client.ts";
-import type { Guest } from "../../server/peer/guest/guest.ts";
+import type { UnlistedObserver } from "../../server/peer/unlisted_observer/unlisted_observer.ts";
 import { digestsOf } from "../remote/facts.ts";
 import type { Place } from "../remote/target.ts";
 import { askMember } from "../remote/words.ts";
@@ -16,7 +16,7 @@ import { type Reading, type ReadingOptions, readMember, SHOWN } from "./member_r
 import type { Members } from "./members.ts";
 
 export interface Comparison extends ReadingOptions {
-  readonly guest: Pick<Guest, "leader" | "membership" | "knowsMembers">;
+  readonly unlistedObserver: Pick<UnlistedObserver, "leader" | "membership" | "knowsMembers">;
   readonly members: Members;
   say(line: string): void;
 }
@@ -27,7 +27,7 @@ const nameOf = ({ sid, client }: Place): string => `server ${sid} (${addressText
 export type Outcome = "equal" | "partial" | "failed";
 
 export async function compareMembers(comparison: Comparison): Promise<Outcome> {
-  const { guest: { leader }, members, tree, say, signal } = comparison;
+  const { unlistedObserver: { leader }, members, tree, say, signal } = comparison;
   const { found, outcome } = await rollCall(comparison, leader);
   const answers = await Promise.all(found.map((place) => askMember(members.remote, place, "hash")));
   const digests = answers.map((answer) => digestsOf(typeof answer === "string" ? answer : ""));
@@ -64,7 +64,7 @@ export async function compareMembers(comparison: Comparison): Promise<Outcome> {
 
 /** The members that answer, under their own numbers. Says who is missing. */
 async function rollCall(
-  { guest: { membership, knowsMembers }, members, say, signal }: Comparison,
+  { unlistedObserver: { membership, knowsMembers }, members, say, signal }: Comparison,
   leader: Sid | null,
 ): Promise<{ found: Place[]; outcome: Outcome }> {
   const candidates = members.candidates(membership);

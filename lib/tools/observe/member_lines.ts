@@ -6,7 +6,7 @@ import { Fault } from "../../base/errors.ts";
 import { type ZkClient, ZkError } from "../../client/client.ts";
 import { type LinkLoss, lossText } from "../../client/session_link.ts";
 import { configText } from "../../server/config/config.ts";
-import { toldMembership } from "../../server/peer/guest/answers.ts";
+import { toldMembership } from "../../server/peer/unlisted_observer/answers.ts";
 import { openSession, type Remote } from "../remote/remote.ts";
 import { askMember } from "../remote/words.ts";
 import { ErrorCode } from "../../codec/txn/opcodes.ts";

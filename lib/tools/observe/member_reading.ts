@@ -8,7 +8,7 @@ import type { Millis } from "../../base/time.ts";
 import { OPEN_ACL, type ZkClient, ZkError } from "../../client/client.ts";
 import { Input } from "../../codec/bytes/input.ts";
 import { Output } from "../../codec/bytes/output.ts";
-import { LAG_MAX } from "../../server/peer/guest/pace.ts";
+import { LAG_MAX } from "../../server/peer/unlisted_observer/pace.ts";
 import type { Clock } from "../../ports.ts";
 import { type ACL, readStat, type Stat } from "../../codec/records/data.ts";
 import { openSession, type Remote } from "../remote/remote.ts";

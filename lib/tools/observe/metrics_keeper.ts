@@ -62,9 +62,9 @@ export class MetricsKeeper {
   }
 
   async #askAll(peer: Peer): Promise<void> {
-    const { guest, tree } = peer;
-    if (guest === null || tree === null) return;
-    const { membership, knowsMembers } = guest;
+    const { unlistedObserver, tree } = peer;
+    if (unlistedObserver === null || tree === null) return;
+    const { membership, knowsMembers } = unlistedObserver;
     const { lastZxid } = tree;
     const expected = this.#members.expected(membership);
     const isEverybody = knowsMembers && expected.length >= membership.members.size;

@@ -38,13 +38,14 @@ async function claimsIn(mixed) {
 }
 
 /**
- * `kind`: "listed" has a server line, and "guest" is `zkpeer observe`. With `writes`, each restart is
- * followed by a write. Without, the epochs are empty, as in an ensemble that only keeps locks.
+ * `kind`: "listed" has a server line, and "unlisted" is `zkpeer observe`. With `writes`, each
+ * restart is followed by a write. Without, the epochs are empty, as in an ensemble that only keeps
+ * locks.
  */
 export function testRollingRestarts({ kind, java, rounds, writes }) {
   const skip = javaUnavailable(java) ?? curator.why ?? kazoo.why ?? false;
   const title =
-    `at a ${kind} observer, Curator and kazoo hold through ${rounds} rolling restart(s) ` +
+    `at the ${kind} observer, Curator and kazoo hold through ${rounds} rolling restart(s) ` +
     `of Java ${java}, ${writes ? "with" : "without"} writes`;
   it(title, { skip }, async () => {
     const members = [java, java, java, ...kind === "listed" ? [OURS] : []];
@@ -86,7 +87,7 @@ export function testRollingRestarts({ kind, java, rounds, writes }) {
           assert.match(holds().at(-1), /kept=2 closed=0/, observer.log());
         }
         assert.deepEqual([states(), await claimsIn(mixed)], before, observer.log());
-        if (kind === "guest") {
+        if (kind === "unlisted") {
           new Samples("docs/operate/observer_for_clients.md").sample("have waited")
             .assertShows(lineWith(observer.log(), "kept=2"), { varying: [/(?<=Ms=)\d+/g] });
         }

@@ -180,11 +180,14 @@ describe("a member", () => {
   it("dials the members if its own line has no host, or if it has no line", async () => {
     const keys = keysFor([ZK1, "0.0.0.0"]);
     const unbound = member(keys, { "server.1": "0.0.0.0:1:2" });
-    const guest = member(keys, {}, { guestId: () => 77n });
+    const observer = member(keys, {}, { unlistedId: () => 77n });
     assert.equal(await admits(unbound, nameless), false);
-    for (const own of [unbound, guest]) assert.ok(await dials(own, keysFor([ZK2])));
-    // Only the guest finds the host of its certificate in a line.
-    assert.deepEqual([await dials(unbound, nameless), await dials(guest, nameless)], [true, false]);
+    for (const own of [unbound, observer]) assert.ok(await dials(own, keysFor([ZK2])));
+    // Only the unlisted observer finds the host of its certificate in a line.
+    assert.deepEqual([await dials(unbound, nameless), await dials(observer, nameless)], [
+      true,
+      false,
+    ]);
   });
 
   it("takes no line with 0.0.0.0 for the host of a member", async () => {

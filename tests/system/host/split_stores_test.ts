@@ -128,8 +128,8 @@ describe("client.keyStore", () => {
       "ssl.quorum.keyStore.location": "",
       "ssl.quorum.server.trustStore.location": join(dir, "missing.pem"),
     };
-    const guest = securityOf(settings, { guestId: () => 77n });
-    assert.equal(await nameSeen(securityOf().members, guest.members), "CN=dialler");
+    const observer = securityOf(settings, { unlistedId: () => 77n });
+    assert.equal(await nameSeen(securityOf().members, observer.members), "CN=dialler");
   });
 
   it("has a type and a password of its own, and its password file wins", {

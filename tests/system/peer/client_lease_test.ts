@@ -4,18 +4,18 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { CLIENT_PORT, memberLine } from "../../../lib/sim/cluster.ts";
-import { GuestMachine } from "../../../lib/sim/guest_machine.ts";
+import { UnlistedObserverMachine } from "../../../lib/sim/unlisted_observer_machine.ts";
 import { HeldClients } from "../../peer/held_clients.ts";
 
 const TICK_MS = 2000;
 const [OURS, JAVA] = ["zkpeer", "3.9"];
 
-async function guestOf(sim) {
-  const guest = new GuestMachine(sim.cluster, 1);
+async function unlistedObserverOf(sim) {
+  const observer = new UnlistedObserverMachine(sim.cluster, 1);
   const list = [1n, 2n, 3n].map((sid) => memberLine(sid, false));
-  guest.start(list, { client: { host: guest.host, port: CLIENT_PORT }, tickTimeMs: TICK_MS });
-  await sim.until(() => guest.isJoined);
-  return guest;
+  observer.start(list, { client: { host: observer.host, port: CLIENT_PORT }, tickTimeMs: TICK_MS });
+  await sim.until(() => observer.isJoined);
+  return observer;
 }
 
 const [first, last] = [({ others }) => others[0], ({ others }) => others.at(-1)];
@@ -26,8 +26,8 @@ const SERVERS = {
   "a follower of a Java leader": [{ kinds: [OURS, OURS, JAVA] }, first],
   "an observer": [{ observers: 1 }, last],
   "an observer of a follower": [{ observers: 1, settings: { observerMasterPort: "2191" } }, last],
-  "a guest of zkpeers": [{}, guestOf],
-  "a guest of Java voters": [{ kinds: [JAVA, JAVA, JAVA] }, guestOf],
+  "an unlisted observer of zkpeers": [{}, unlistedObserverOf],
+  "an unlisted observer of Java voters": [{ kinds: [JAVA, JAVA, JAVA] }, unlistedObserverOf],
 };
 
 /** Runs `story` for each timeout and several seeds. Every second client reads all the time. */
@@ -91,7 +91,12 @@ describe("the holder of a lock gives up before it is free, if its server is cut 
 });
 
 describe("and if the others elect at once, while its server stays with the old leader", () => {
-  const NAMES = ["a leader", "a follower among five", "an observer", "a guest of zkpeers"];
+  const NAMES = [
+    "a leader",
+    "a follower among five",
+    "an observer",
+    "an unlisted observer of zkpeers",
+  ];
   for (const name of NAMES) {
     it(name, () =>
       stories(SERVERS[name], [4000, 6000], async (sim, server, zk, dice) => {
@@ -207,7 +212,7 @@ it("a leader's pause of a third of the shortest timeout takes at most half of ka
 describe("on a sound day no read waits for a lease", () => {
   for (const [name, row] of Object.entries(SERVERS)) {
     // Members renew leases on demand, so there even a session of half a tick is served.
-    const isOnDemand = !name.includes("guest");
+    const isOnDemand = !name.includes("unlisted");
     it(
       name,
       () =>

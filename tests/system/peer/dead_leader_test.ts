@@ -5,7 +5,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { CLIENT_PORT, memberLine } from "../../../lib/sim/cluster.ts";
 import { GOOD_DISK } from "../../../lib/sim/disk.ts";
-import { GuestMachine } from "../../../lib/sim/guest_machine.ts";
+import { UnlistedObserverMachine } from "../../../lib/sim/unlisted_observer_machine.ts";
 import { HeldClients } from "../../peer/held_clients.ts";
 
 const SYNC_MS = 10_000;
@@ -132,13 +132,16 @@ describe("when the leader's machine dies, the other zkpeers keep their clients",
 
   for (const kind of [OURS, JAVA]) {
     it(
-      `and so does a guest of ${kind} voters`,
+      `and so does an unlisted observer of ${kind} voters`,
       stories(async (sim) => {
-        const guest = new GuestMachine(sim.cluster, 1, "127.0.0.1");
+        const observer = new UnlistedObserverMachine(sim.cluster, 1, "127.0.0.1");
         const list = [1n, 2n, 3n].map((sid) => memberLine(sid, false));
-        guest.start(list, { client: { host: guest.host, port: CLIENT_PORT }, tickTimeMs: 2000 });
-        await sim.until(() => guest.isJoined);
-        const zk = await sim.at(guest, { ...SESSION, host: "127.0.0.2" });
+        observer.start(list, {
+          client: { host: observer.host, port: CLIENT_PORT },
+          tickTimeMs: 2000,
+        });
+        await sim.until(() => observer.isJoined);
+        const zk = await sim.at(observer, { ...SESSION, host: "127.0.0.2" });
         await zk.set("/", "");
         unplug(sim, sim.leader);
         await zk.set("/", "");

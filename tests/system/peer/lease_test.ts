@@ -5,7 +5,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { CLIENT_PORT, memberLine } from "../../../lib/sim/cluster.ts";
 import { runInFits } from "../../../lib/sim/fits.ts";
-import { GuestMachine } from "../../../lib/sim/guest_machine.ts";
+import { UnlistedObserverMachine } from "../../../lib/sim/unlisted_observer_machine.ts";
 import { HeldClients } from "../../peer/held_clients.ts";
 
 const [TICK_MS, SYNC_MS] = [2000, 10_000];
@@ -13,12 +13,12 @@ const [TICK_MS, SYNC_MS] = [2000, 10_000];
 const LONG_SESSION_MS = 120_000;
 const JAVA = ["3.9", "3.9", "3.9"];
 
-async function guestOf(sim) {
-  const guest = new GuestMachine(sim.cluster, 1);
+async function unlistedObserverOf(sim) {
+  const observer = new UnlistedObserverMachine(sim.cluster, 1);
   const list = [1n, 2n, 3n].map((sid) => memberLine(sid, false));
-  guest.start(list, { client: { host: guest.host, port: CLIENT_PORT } });
-  await sim.until(() => guest.isJoined);
-  return guest;
+  observer.start(list, { client: { host: observer.host, port: CLIENT_PORT } });
+  await sim.until(() => observer.isJoined);
+  return observer;
 }
 
 const last = ({ others }) => others.at(-1);
@@ -30,7 +30,7 @@ const SERVERS = {
   "a follower of a Java leader": [{ kinds: ["zkpeer", "zkpeer", "3.9"] }, last],
   "an observer": [{ observers: 1 }, last],
   "an observer of a follower": [{ observers: 1, settings: { observerMasterPort: "2191" } }, last],
-  "a guest": [{ kinds: JAVA }, guestOf],
+  "an unlisted observer": [{ kinds: JAVA }, unlistedObserverOf],
 };
 
 async function withServer([{ settings, ...options }, choose], seed, story, timeoutMs = 40_000) {
@@ -88,8 +88,8 @@ describe("a server that is cut off and runs in fits answers no client after sync
 describe("a server that runs in fits and is not cut off keeps its role and its clients", () => {
   const FITS = [[900, 100], [1900, 100], [4500, 500], [8000, 500], [2500, 0.01]];
   for (const [name, [options, choose]] of Object.entries(SERVERS)) {
-    // Its own limit of lag decides about a guest (guest/pace.ts).
-    const fits = name === "a guest" ? FITS.slice(0, 3) : FITS;
+    // Its own limit of lag decides about an unlisted observer (unlisted_observer/pace.ts).
+    const fits = name === "an unlisted observer" ? FITS.slice(0, 3) : FITS;
     it(name, async () => {
       for (const [seed, [stallMs, runMs]] of fits.entries()) {
         await withServer([options, choose], seed, async (sim, node, zk) => {

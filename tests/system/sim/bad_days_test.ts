@@ -42,7 +42,7 @@ describe("the clients of all libraries", () => {
 describe("a seed with all strains that has once failed", () => {
   const ROWS = [
     [40448, {}, "a learner took the receipt of a late report for a lease"],
-    [50302, { guests: true }, "the same, with guests"],
+    [50302, { guests: true }, "the same, with unlisted observers"],
     [200226, {}, "of the check: a client had gone on to a new connection"],
   ];
   for (const [seed, options, what] of ROWS) {

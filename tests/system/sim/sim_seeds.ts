@@ -1,6 +1,6 @@
 // The simulator's lines of fixtures/seeds.txt: `sim SEED MINUTES # what it found`, `java` for a run
 // with members that behave as Java does, or `reconfig` for one whose membership changes.
-// `guests` adds guests, and `+` joins these words.
+// `guests` adds unlisted observers, and `+` joins these words.
 
 import { readFileSync } from "node:fs";
 import { dirname, join } from "node:path";

@@ -24,7 +24,7 @@ import { type Config, configText } from "../../config/config.ts";
 import { withoutSecrets } from "../../config/secrets.ts";
 import { ROOT } from "../../tree/nodes.ts";
 import type { Tree } from "../../tree/tree.ts";
-import type { Guest } from "../guest/guest.ts";
+import type { UnlistedObserver } from "../unlisted_observer/unlisted_observer.ts";
 import type { ClientHold } from "../client_hold.ts";
 import type { EnsembleMember } from "../member.ts";
 import type { MemoryWatch } from "../memory_watch.ts";
@@ -68,7 +68,7 @@ export interface ShownServer {
   readonly ensemble: EnsembleMember | null;
   readonly clientAddress?: BoundAddress | null;
   readonly secureClientAddress?: BoundAddress | null;
-  readonly guest?: Guest | null;
+  readonly unlistedObserver?: UnlistedObserver | null;
   readonly selfTest?: SelfTest | null;
 }
 
@@ -245,7 +245,7 @@ export class Operator {
       environment: () => this.#facts?.environment(VERSION) ?? [],
       settings: () => this.#settings(),
       membership: () => {
-        const ensemble = this.#shown.guest ?? this.#shown.ensemble;
+        const ensemble = this.#shown.unlistedObserver ?? this.#shown.ensemble;
         return ensemble === null ? null : configText(ensemble.membership);
       },
       sizes: () => {
@@ -297,12 +297,12 @@ export class Operator {
     yield ["disk_space_low", isSpaceLow ? 1 : 0];
     yield ["zkpeer_version", OWN_VERSION];
     yield* this.#shown.memory.gauges();
-    const { ensemble, guest, selfTest } = this.#shown;
+    const { ensemble, unlistedObserver, selfTest } = this.#shown;
     if (selfTest) {
       yield* selfTestGauges(selfTest.report);
       yield ["lost_histories", store.lostHistories.provenCount];
     }
-    if (guest) yield* guest.gauges();
+    if (unlistedObserver) yield* unlistedObserver.gauges();
     if (ensemble === null) return;
     yield* memberGauges(ensemble);
     yield* this.#shown.hold.gauges();

@@ -10,14 +10,14 @@ export const STATE_TEXT = "received SIGQUIT, and going on";
 export function stateOf(peer: Peer | null): Record<string, unknown> {
   if (peer?.isStopped) return { role: "stopping" };
   if (peer === null || !peer.hasStarted) return { role: "starting" };
-  const { ensemble, guest, server, store, tree } = peer;
+  const { ensemble, unlistedObserver, server, store, tree } = peer;
   const now = peer.newClock().now().mono;
   const gauges = [...peer.operator.gauges()]
     .filter(([name]) => !namesZnode(name))
     .map(([name, value]) => [name, typeof value === "object" ? value.double : value]);
   return {
     role: server?.role ?? ensemble?.roleName ?? "looking",
-    leader: (ensemble ?? guest)?.leader ?? undefined,
+    leader: (ensemble ?? unlistedObserver)?.leader ?? undefined,
     zxid: tree?.lastZxid,
     appendedZxid: store.appended,
     durableZxid: store.durable,

@@ -44,7 +44,7 @@ export interface LearnerRoleOptions {
   readonly sid: Sid;
   readonly isObserver: boolean;
   /** See LearnerOptions. */
-  readonly isGuest?: boolean;
+  readonly isUnlisted?: boolean;
   readonly votesUnder?: (configText: string) => boolean;
   /** The server to follow, with all its addresses. For an observer it may be a follower. */
   readonly leader: Sid;
@@ -73,10 +73,16 @@ export interface LearnerRoleOptions {
   readonly observers: (() => LeaderRoleOptions) | null;
 }
 
-/** A guest connects to the leader by itself, and measures its lag (guest/pace.ts). */
-export interface GuestLink {
+/**
+ * An unlisted observer connects to the leader by itself, and measures its lag
+ * (unlisted_observer/pace.ts).
+ */
+export interface UnlistedObserverLink {
   readonly link: Link;
-  /** Stands in for {@link RoleContext.serve}, because a guest may have to keep clients out. */
+  /**
+   * Stands in for {@link RoleContext.serve}, because an unlisted observer may have to keep clients
+   * out.
+   */
   serve(server: Server): void;
   /** It lags too much from then on, whatever its own syncLimit is. */
   behindAt(): Millis;
@@ -103,7 +109,7 @@ export class LearnerRole implements Role, Backend, LeaderLink {
   readonly #context: RoleContext;
   readonly #member: LearnerContext;
   readonly #options: LearnerRoleOptions;
-  readonly #guest: GuestLink | null;
+  readonly #unlistedObserver: UnlistedObserverLink | null;
   readonly #zxidBeforeSync: Zxid;
   readonly #clock: Clock;
   readonly #learner: Learner;
@@ -147,9 +153,9 @@ export class LearnerRole implements Role, Backend, LeaderLink {
     context: RoleContext,
     member: LearnerContext,
     options: LearnerRoleOptions,
-    guest: GuestLink | null = null,
+    unlistedObserver: UnlistedObserverLink | null = null,
   ) {
-    this.#guest = guest;
+    this.#unlistedObserver = unlistedObserver;
     this.#context = context;
     this.#member = member;
     this.#options = options;
@@ -162,8 +168,8 @@ export class LearnerRole implements Role, Backend, LeaderLink {
     this.#proposalLatency = context.tally("proposal_latency");
     this.#ownAcks = options.isObserver ? null : new OwnAcks(context, null);
     const { store, tree, log, needsSnapshot, losses } = context.replica;
-    // A guest and an observer without a log have only a copy. An observer's master may lag.
-    if (!options.logs || options.isGuest === true || options.isRelayed === true) {
+    // An observer that is unlisted or has no log has only a copy. An observer's master may lag.
+    if (!options.logs || options.isUnlisted === true || options.isRelayed === true) {
       losses.step({ type: "syncIgnored" });
     } else {
       const saved = store.lastSnapshot?.zxid ?? 0n;
@@ -241,7 +247,7 @@ export class LearnerRole implements Role, Backend, LeaderLink {
     assert(!this.#loop.isRunning && !this.#isEnded, "a role begins once");
     this.#loop.start();
     this.durable(this.#context.replica.store.durable);
-    if (this.#guest !== null) return this.#linked(this.#guest.link);
+    if (this.#unlistedObserver !== null) return this.#linked(this.#unlistedObserver.link);
     this.#dialUntil = this.#now().mono + this.#options.connectWithinMs;
     const { addresses } = this.#options;
     assert(addresses.length > 0, "a leader has an address");
@@ -299,7 +305,7 @@ export class LearnerRole implements Role, Backend, LeaderLink {
   // ---- what the server asks (Backend) -----------------------------------------------------------
 
   holdsLease(now: Millis): boolean {
-    return now < this.#learner.leaseEnd && now < (this.#guest?.behindAt() ?? Infinity);
+    return now < this.#learner.leaseEnd && now < (this.#unlistedObserver?.behindAt() ?? Infinity);
   }
 
   provedAt(): Millis {
@@ -441,7 +447,7 @@ export class LearnerRole implements Role, Backend, LeaderLink {
       case "acks":
         return this.#wire?.sendRun(PacketType.ACK, effect.run);
       case "pong":
-        this.#guest?.pinged(this.#heardAt.mono);
+        this.#unlistedObserver?.pinged(this.#heardAt.mono);
         return this.#pong(effect.zxid);
       case "synced": {
         const observer = this.#syncs.shift() ?? null;
@@ -506,7 +512,7 @@ export class LearnerRole implements Role, Backend, LeaderLink {
       case "proof":
         return;
       case "lag":
-        return this.#guest?.probeAnswered();
+        return this.#unlistedObserver?.probeAnswered();
       case "observer":
         return void this.observers?.revalidated(PROBE_SESSION, false, ageMs);
       default:
@@ -537,7 +543,7 @@ export class LearnerRole implements Role, Backend, LeaderLink {
     const { replica } = this.#context;
     replica.needsSnapshot = true;
     replica.losses.step({ type: "digestsDiffered" });
-    const takesBack = this.#learner.syncMode === "diff" && this.#options.isGuest !== true &&
+    const takesBack = this.#learner.syncMode === "diff" && this.#options.isUnlisted !== true &&
       this.#options.logs && replica.store.appended > this.#zxidBeforeSync;
     this.#isReplacing = takesBack;
     this.stop("what the leader sent does not lead to its tree");
@@ -613,7 +619,7 @@ export class LearnerRole implements Role, Backend, LeaderLink {
     this.#context.tally(`${this.role}_sync_time`).add(this.#now().mono - this.#linkedAt);
     this.#context.replica.losses.step({ type: "synced", tree });
     this.#member.established(epoch);
-    if (this.#endedWhy !== null) return; // a guest's user may leave at once
+    if (this.#endedWhy !== null) return; // an unlisted observer's user may leave at once
     this.#server = serverFor(this.#context, epoch, this, null);
     this.#context.note("info", this.role, "synced with the leader", {
       leader: this.#options.leader,
@@ -622,7 +628,7 @@ export class LearnerRole implements Role, Backend, LeaderLink {
       lastZxid: hex(tree.lastZxid),
     });
     this.#probe("proof");
-    (this.#guest ?? this.#context).serve(this.#server);
+    (this.#unlistedObserver ?? this.#context).serve(this.#server);
     const { observers } = this.#options;
     if (observers === null) return;
     this.observers = new ObserverPort(this.#context, observers(), epoch, {

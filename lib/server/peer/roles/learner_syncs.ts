@@ -15,8 +15,8 @@ import {
 } from "../../zab/serving/catch_up.ts";
 import type { LeaderEffect, LearnerView } from "../../zab/leader/events.ts";
 import type { Membership } from "../../zab/quorums.ts";
-import { CATCH_UP_MAX } from "../guest/gap.ts";
-import { isGuestId } from "../guest/ids.ts";
+import { CATCH_UP_MAX } from "../unlisted_observer/gap.ts";
+import { isUnlistedId } from "../unlisted_observer/ids.ts";
 import { LogStream } from "../links/log_stream.ts";
 import { PEER_PACKET_MAX } from "../links/packet_link.ts";
 import { SLICE_BYTES, SyncStream } from "../links/sync_stream.ts";
@@ -56,7 +56,7 @@ const BYTES_IN_ROW = 8 * SLICE_BYTES;
 /** A learner waits for our log for this share of the time that its sync may take. */
 const DISK_SHARE = 1 / 4;
 
-const isGuest = ({ sid }: ConnectedLearner): boolean => sid !== null && isGuestId(sid);
+const isUnlisted = ({ sid }: ConnectedLearner): boolean => sid !== null && isUnlistedId(sid);
 
 export class LearnerSyncs {
   readonly #context: RoleContext;
@@ -68,8 +68,11 @@ export class LearnerSyncs {
   readonly #logged = new WeakMap<CatchUpPlan, LoggedTxns>();
   /** The reads of the log that were given up, and that the disk has still not answered. */
   #overdue = 0;
-  /** Our logs have a gap after this zxid. Guests share one sid, so only their zxid tells them apart. */
-  #gapForGuests: Zxid = -1n;
+  /**
+   * Our logs have a gap after this zxid. Unlisted observers share one sid, so only their zxid tells
+   * them apart.
+   */
+  #gapForUnlisted: Zxid = -1n;
   #bytesInRow = 0;
   #pause: Clock | null = null;
 
@@ -105,7 +108,7 @@ export class LearnerSyncs {
       log: replica.log,
       disk: null,
       forceSnapshot: this.#options.forceSnapshot ||
-        (isGuest(learner) && peerLastZxid <= this.#gapForGuests),
+        (isUnlisted(learner) && peerLastZxid <= this.#gapForUnlisted),
       snapshotDue: sid === null ? null : replica.snapshotDue.get(sid) ?? null,
       mayCut: sid !== null && this.#handler.membership().members.has(sid),
     };
@@ -127,8 +130,8 @@ export class LearnerSyncs {
    */
   #planWithDisk(learner: ConnectedLearner, input: CatchUpInput, snap: CatchUpPlan): void {
     const { peerLastZxid } = input;
-    // For a guest, a snapshot is no substitute: its backup or feed needs each txn.
-    const needsEach = isGuest(learner);
+    // For an unlisted observer, a snapshot is no substitute: its backup or feed needs each txn.
+    const needsEach = isUnlisted(learner);
     if (this.#overdue > 0 && !needsEach) return this.#planned(learner, peerLastZxid, snap);
     const log = new CommittedLog(Infinity, Infinity);
     for (const txn of input.log.after(-1n)) log.push(txn);
@@ -217,8 +220,9 @@ export class LearnerSyncs {
       case "waiting":
         return; // `drained`, `durable` or the disk's answer makes the next turn
       case "gap":
-        if (isGuest(learner)) this.#gapForGuests = maxOf(this.#gapForGuests, learner.syncedFrom);
-        else this.#snapshotIsDue(learner.sid, 0n);
+        if (isUnlisted(learner)) {
+          this.#gapForUnlisted = maxOf(this.#gapForUnlisted, learner.syncedFrom);
+        } else this.#snapshotIsDue(learner.sid, 0n);
         return this.#handler.close(
           link,
           "the logs have a gap; it gets a snapshot when it comes back",
@@ -297,7 +301,8 @@ export class LearnerSyncs {
   }
 
   /**
-   * Clients of a member may have larger limits than ours. But any program can connect as a guest.
+   * Clients of a member may have larger limits than ours. But any program can connect as an
+   * unlisted observer.
    */
   #limitOf({ sid }: ConnectedLearner): number {
     const { committed, packetLimit } = this.#options;

@@ -6,8 +6,8 @@ import { Deque } from "../../../base/deque.ts";
 import type { Millis } from "../../../base/time.ts";
 
 /**
- * Why a probe was sent: behind a report, for a newer proof alone, for a guest that measures its
- * lag, or for an observer of ours.
+ * Why a probe was sent: behind a report, for a newer proof alone, for an unlisted observer that
+ * measures its lag, or for an observer of ours.
  */
 export type Purpose = "receipt" | "proof" | "lag" | "observer";
 

@@ -120,7 +120,7 @@ export interface MemberContext {
   configCommitted(text: string, leader: Sid | null, zxid: Zxid): void;
 }
 
-/** What a learner needs of that. A guest offers no more. */
+/** What a learner needs of that. An unlisted observer offers no more. */
 export type LearnerContext = Pick<
   MemberContext,
   | "epochs"

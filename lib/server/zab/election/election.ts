@@ -482,8 +482,8 @@ export class Election {
       const vote = this.#looking ? this.#proposal : this.#current;
       const isAsking = n.state === ServerState.looking;
       // No server answers with a question, so these two cannot begin an endless exchange.
-      const isOfGuest = isAsking && n.leader === NOBODY && n.electionEpoch === 0n;
-      if (isOfGuest || isQuestion(n) || !this.#isRepeated(from, vote, now, isAsking)) {
+      const isFromUnlisted = isAsking && n.leader === NOBODY && n.electionEpoch === 0n;
+      if (isFromUnlisted || isQuestion(n) || !this.#isRepeated(from, vote, now, isAsking)) {
         effects.push(this.#answer(from, vote, this.#round));
       }
       return effects;

@@ -18,7 +18,7 @@ export interface LearnerOptions {
    * An observer that tells no epoch and no version of a membership. No release counts its ACKEPOCH,
    * not even one that counts observers (ZOOKEEPER-2959).
    */
-  readonly isGuest?: boolean;
+  readonly isUnlisted?: boolean;
   /** From the epoch files. */
   readonly acceptedEpoch: Epoch;
   readonly currentEpoch: Epoch;

@@ -259,7 +259,7 @@ export class Learner {
     assert(this.#phase === "idle", "a learner dials once");
     const { isObserver, acceptedEpoch, sid, configVersion } = this.#options;
     this.#phase = "greeted";
-    if (this.#options.isGuest === true) return this.#send(helloPacket(true, 0n, sid, 0n));
+    if (this.#options.isUnlisted === true) return this.#send(helloPacket(true, 0n, sid, 0n));
     this.#send(helloPacket(isObserver, acceptedEpoch, sid, configVersion));
   }
 
@@ -338,7 +338,7 @@ export class Learner {
     const mayBePromoted = this.#options.votesUnder !== undefined;
     const authinfo = mayBeCut ? [CUTS_EXACTLY] : mayBePromoted ? [STORES_FIRST] : null;
     // Java 3.4 and 3.5 count an answer with the zxid −1, but no release counts the epoch −1.
-    const epoch = this.#options.isGuest === true || reportedZxid === -1n ? -1n : reported;
+    const epoch = this.#options.isUnlisted === true || reportedZxid === -1n ? -1n : reported;
     this.#send({ ...ackEpochPacket(reportedZxid ?? lastZxid, epoch), authinfo });
   }
 

@@ -431,7 +431,7 @@ export class Learners {
     );
   }
 
-  /** Any program can connect as a guest, so only members get more time than initLimit. */
+  /** Any program can be an unlisted observer, so only members get more time than initLimit. */
   #isStoringMember({ stage, sid }: LearnerLink): boolean {
     const { quorums } = this.#state;
     return stage === "newLeader" &&

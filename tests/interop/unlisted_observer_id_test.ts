@@ -1,5 +1,5 @@
-// All guests greet a leader with one id. Every release serves several of them at once, also beside
-// an observer master, and further runs leave no metrics in it.
+// All unlisted observers greet a leader with one id. Every release serves several of them at once,
+// also beside an observer master, and further runs leave no metrics in it.
 
 import assert from "node:assert/strict";
 import { mkdtempSync, rmSync } from "node:fs";
@@ -20,7 +20,7 @@ for (const name of rows([...SUPPORTED_RELEASES, OURS, RELEASED], ["3.9.6"])) {
   const kind = name === RELEASED ? OURS : name;
   const skip = (kind !== OURS && javaUnavailable(kind)) || false;
   it(
-    `a leader of ${name} serves two guests at once, and keeps nothing of a run`,
+    `a leader of ${name} serves two unlisted observers at once, and keeps nothing of a run`,
     { skip },
     async () => {
       const checkout = mkdtempSync(join(tmpdir(), "zkpeer-released-"));
@@ -33,13 +33,13 @@ for (const name of rows([...SUPPORTED_RELEASES, OURS, RELEASED], ["3.9.6"])) {
         settings: hasMasters ? { observerMasterPort: String(masterPort) } : {},
         launch: name === RELEASED ? { checkout } : {},
       });
-      const guests = [];
+      const observers = [];
       const list = made.seats.slice(0, 3)
         .map((seat) => `${seat.host}:${seat.quorumPort}:${seat.electionPort};${seat.clientPort}`);
       const observe = async (...args) => {
-        const dir = mkdtempSync(join(made.dir, "guest-"));
-        guests.push(await startObserver(dir, list.join(), "--changes", ...args));
-        return guests.at(-1);
+        const dir = mkdtempSync(join(made.dir, "unlisted-"));
+        observers.push(await startObserver(dir, list.join(), "--changes", ...args));
+        return observers.at(-1);
       };
       try {
         await made.startAll();
@@ -56,9 +56,11 @@ for (const name of rows([...SUPPORTED_RELEASES, OURS, RELEASED], ["3.9.6"])) {
         await write(one, "/one");
         await write(other, "/other");
         const both = await write(listed, "/listed");
-        for (const guest of pair) await guest.reached(both);
-        const paths = (guest) => guest.changes().flatMap(({ path }) => path ?? []);
-        for (const guest of pair) assert.deepEqual(paths(guest), ["/one", "/other", "/listed"]);
+        for (const observer of pair) await observer.reached(both);
+        const paths = (observer) => observer.changes().flatMap(({ path }) => path ?? []);
+        for (const observer of pair) {
+          assert.deepEqual(paths(observer), ["/one", "/other", "/listed"]);
+        }
 
         await one.close();
         await pair[0].child.stop();
@@ -79,7 +81,7 @@ for (const name of rows([...SUPPORTED_RELEASES, OURS, RELEASED], ["3.9.6"])) {
         assert.equal(pair[1].child.log().match(/joined server|left server/g).length, 1);
         assert.equal(await made.leader(), leader);
       } finally {
-        for (const { child } of guests) await child.stop();
+        for (const { child } of observers) await child.stop();
         await made.close();
         for (const dir of [made.dir, checkout]) rmSync(dir, { recursive: true });
       }

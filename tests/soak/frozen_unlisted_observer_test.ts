@@ -1,5 +1,6 @@
-// The one cost that a guest cannot limit (observing.md): a Java leader has no time limit while
-// it writes a snapshot. To the leader, a frozen guest is a socket that nobody reads.
+// The one cost that an unlisted observer cannot limit (observing.md): a Java leader has no time
+// limit while it writes a snapshot. To the leader, a frozen unlisted observer is a socket that
+// nobody reads.
 
 import assert from "node:assert/strict";
 import { mkdtempSync, rmSync } from "node:fs";
@@ -19,7 +20,7 @@ import { eventually } from "../support/until.ts";
 const skip = javaUnavailable("3.9.5") ?? false;
 
 it(
-  "a Java leader keeps a guest that froze in its snapshot until the link ends",
+  "a Java leader keeps an unlisted observer that froze in its snapshot until the link ends",
   { skip },
   async () => {
     const dir = mkdtempSync(join(tmpdir(), "zkpeer-frozen-"));
@@ -43,7 +44,7 @@ it(
       await zk.create("/later", null);
       assert.equal(await observers(), "1");
       socket.destroy();
-      await eventually(async () => await observers() === "0", "the leader forgets the guest");
+      await eventually(async () => await observers() === "0", "the leader forgets the observer");
     } finally {
       socket.destroy();
       zk.abandon();

@@ -1,6 +1,7 @@
-// A guest's link to the election port of one member. It asks who leads, always with the same bytes:
-// a vote for nobody, in the form of 3.4.6, which has no room for a membership. A member answers a
-// server that is not a voter, and does nothing else with its message (quorum.md 2.4 rule 1).
+// An unlisted observer's link to the election port of one member. It asks who leads, always with
+// the same bytes: a vote for nobody, in the form of 3.4.6, which has no room for a membership. A
+// member answers a server that is not a voter, and does nothing else with its message (quorum.md
+// 2.4 rule 1).
 
 import { type Address, addressText } from "../../../base/address.ts";
 import { Fault, isFault } from "../../../base/errors.ts";

@@ -1,10 +1,10 @@
-// When a guest believes a leader. The election ports are scripted: simulated members always tell a
-// membership, and those of Java 3.4 do not.
+// When an unlisted observer believes a leader. The election ports are scripted: simulated members
+// always tell a membership, and those of Java 3.4 do not.
 
 import assert from "node:assert/strict";
 import { it } from "node:test";
-import { guestConfig } from "../../lib/server/peer/guest/config.ts";
-import { LeaderSearch } from "../../lib/server/peer/guest/search.ts";
+import { unlistedObserverConfig } from "../../lib/server/peer/unlisted_observer/config.ts";
+import { LeaderSearch } from "../../lib/server/peer/unlisted_observer/search.ts";
 import { Process, SimClock, World } from "../../lib/sim/world.ts";
 import { notificationFrame } from "../../lib/codec/wire/election.ts";
 import { ServerState } from "../../lib/server/zab/election/election.ts";
@@ -18,7 +18,7 @@ const ANY_LEADER = { after: null, hurryMs: 0, heard() {} };
 /** Server 3 leads. Its vote fits both an established epoch 1 and an election after an empty one. */
 function stage(membership: string | null, members = LIST) {
   const world = new World(1);
-  const proc = new Process(world, "guest");
+  const proc = new Process(world, "unlisted");
   const vote = { leader: 3n, zxid: 0n, electionEpoch: 1n, peerEpoch: 1n, config: membership };
   const silent = new Set(["zk1"]);
   const looking = new Set<string>();
@@ -46,9 +46,9 @@ function stage(membership: string | null, members = LIST) {
     proc.after(1, () => done({ write, attach: (given) => reader = given, destroy() {} }));
     return { close() {} };
   };
-  const network = { dial, listen: () => assert.fail("a guest does not listen") };
+  const network = { dial, listen: () => assert.fail("an unlisted observer does not listen") };
   const random = world.random("guest");
-  const config = guestConfig({ members, dataDir: "/data", isKept: false, random });
+  const config = unlistedObserverConfig({ members, dataDir: "/data", isKept: false, random });
   const search = new LeaderSearch(config, {
     network,
     newClock: () => new SimClock(proc, { offset: 0 }),
@@ -64,13 +64,13 @@ function stage(membership: string | null, members = LIST) {
   return { world, search, srvr, vote, own, silent, looking, warnings, assertFoundAfter };
 }
 
-it("a starting guest outwaits a leader of 3.4 without a client port, and says so", () => {
+it("a starting observer outwaits a leader of 3.4 without a client port, and says so", () => {
   const { warnings, assertFoundAfter } = stage(null);
   assertFoundAfter(22_000);
   assert.match(warnings.join("\n"), /waiting up to 22 s; with 3.4, name client ports/);
 });
 
-it("a guest does not lack a leader while it waits for one that it has found", () => {
+it("the observer does not lack a leader while it waits for one that it has found", () => {
   const { world, search } = stage(null);
   search.find({ ...ANY_LEADER, seen: { epoch: 0n, zxid: 0n }, found() {} });
   assert.ok(search.lacksLeader);
@@ -80,7 +80,7 @@ it("a guest does not lack a leader while it waits for one that it has found", ()
 
 for (const [release, told] of [["3.4", null], ["3.5", LIST.join("\n")]]) {
   for (const [host, mode] of [["zk3", "leader"], ["zk2", "follower"]]) {
-    it(`a starting guest waits until a ${mode} of ${release} serves`, () => {
+    it(`a starting observer waits until a ${mode} of ${release} serves`, () => {
       const { world, srvr, assertFoundAfter } = stage(told, WITH_PORTS);
       srvr.set("zk2", NOT_SERVING).set("zk3", NOT_SERVING);
       world.after(10_000, () => srvr.set(host, `Mode: ${mode}\n`));
@@ -89,20 +89,20 @@ for (const [release, told] of [["3.4", null], ["3.5", LIST.join("\n")]]) {
   }
 }
 
-it("a guest takes no proof from a standalone server or from a member without a vote", () => {
+it("the observer takes no proof from a standalone server or from a member without a vote", () => {
   const { srvr, assertFoundAfter } = stage(null, WITH_PORTS);
   srvr.set("zk1", "Mode: leader\n").set("zk3", "Mode: standalone\n");
   assertFoundAfter(22_000);
 });
 
-it("a guest joins a current leader at once, or after a second if srvr is not answered", () => {
+it("the observer joins a current leader at once, or after a second if srvr is not answered", () => {
   const { srvr, assertFoundAfter } = stage(WITH_PORTS.join("\n"));
   assertFoundAfter(1000);
   srvr.set("zk3", "Mode: leader\n");
   assertFoundAfter(0);
 });
 
-it("a guest waits while the voters do not follow a leader whose vote looks established", () => {
+it("the observer waits while the voters do not follow a leader whose vote looks established", () => {
   const { world, silent, looking, assertFoundAfter } = stage(LIST.join("\n"));
   silent.clear();
   looking.add("zk1").add("zk2");
@@ -110,25 +110,25 @@ it("a guest waits while the voters do not follow a leader whose vote looks estab
   assertFoundAfter(10_000);
 });
 
-it("a guest that reaches only the leader waits a second for its followers", () => {
+it("the observer that reaches only the leader waits a second for its followers", () => {
   const { silent, assertFoundAfter } = stage(LIST.join("\n"));
   silent.add("zk2");
   assertFoundAfter(1000);
 });
 
-it("a guest does not trust a leader's silent voters while another follows in a later epoch", () => {
+it("the observer does not trust a leader's silent voters while another follows in a later epoch", () => {
   const { own, assertFoundAfter } = stage(LIST.join("\n"));
   own.set("zk2", { leader: 1n, peerEpoch: 2n });
   assertFoundAfter(20_000);
 });
 
-it("a guest does not trust a leader's silent voter while the other one looks", () => {
+it("the observer does not trust a leader's silent voter while the other one looks", () => {
   const { looking, assertFoundAfter } = stage(LIST.join("\n"));
   looking.add("zk2");
   assertFoundAfter(20_000);
 });
 
-it("a running guest believes the next leader of 3.4 that a majority has followed for a while", () => {
+it("a running observer believes the next leader of 3.4 that a majority has followed for a while", () => {
   const { vote, warnings, assertFoundAfter } = stage(null);
   assertFoundAfter(22_000);
   warnings.length = 0;
@@ -140,7 +140,7 @@ it("a running guest believes the next leader of 3.4 that a majority has followed
 });
 
 for (const ms of [0, 500]) {
-  it(`a guest outwaits a leader of 3.4 whose follower is silent after ${ms} ms`, () => {
+  it(`the observer outwaits a leader of 3.4 whose follower is silent after ${ms} ms`, () => {
     const { world, silent, warnings, assertFoundAfter } = stage(null);
     assertFoundAfter(22_000);
     world.after(ms, () => silent.add("zk2"));
@@ -150,7 +150,7 @@ for (const ms of [0, 500]) {
 }
 
 for (const zxid of [0n, 0x100000000n]) {
-  it(`a guest at zxid ${zxid} waits for a new epoch after an election that it has missed`, () => {
+  it(`the observer at zxid ${zxid} waits for a new epoch after an election that it has missed`, () => {
     const { world, vote, assertFoundAfter } = stage(LIST.join("\n"));
     assertFoundAfter(0);
     assertFoundAfter(0, { epoch: 1n, zxid });
@@ -160,7 +160,7 @@ for (const zxid of [0n, 0x100000000n]) {
   });
 }
 
-it("a guest does not wait for an ensemble that was made anew and lacks its txns", () => {
+it("the observer does not wait for an ensemble that was made anew and lacks its txns", () => {
   const { vote, assertFoundAfter } = stage(LIST.join("\n"));
   assertFoundAfter(0);
   vote.electionEpoch = 2n;

@@ -1,6 +1,7 @@
-// Estimates how many bytes of txns a guest has missed, before it asks for them. A Java leader reads
-// a whole DIFF into memory, and its own limit does not count the first log file (quorum.md 6.2). So
-// a guest that names an old zxid could end the leader. A snapshot is streamed and needs no memory.
+// Estimates how many bytes of txns an unlisted observer has missed, before it asks for them. A Java
+// leader reads a whole DIFF into memory, and its own limit does not count the first log file
+// (quorum.md 6.2). So an observer that names an old zxid could end the leader. A snapshot is
+// streamed and needs no memory.
 //
 // Two short links give the estimate. To a zxid beyond its own, a leader answers with its newest
 // one. To a zxid shortly before that, it answers with its newest txns, which show their size.
@@ -13,7 +14,7 @@ import { PacketType } from "../../../codec/txn/opcodes.ts";
 import type { Txn } from "../../../codec/txn/txn.ts";
 import { ackEpochPacket, helloPacket } from "../../../codec/wire/packets.ts";
 import { PacketLink, PEER_PACKET_MAX } from "../links/packet_link.ts";
-import { GUEST_SID } from "./ids.ts";
+import { UNLISTED_SID } from "./ids.ts";
 
 /** The default limit for missed txns: about one log file of small ones. */
 export const CATCH_UP_MAX = 32 << 20;
@@ -22,13 +23,13 @@ const IN_MEMORY = 500;
 const SAMPLE = 100;
 
 export interface GapQuestion {
-  /** The last txn that the guest has. */
+  /** The last txn that the observer has. */
   readonly after: Zxid;
   /** The leader's newest txn; null if unknown. */
   readonly head: Zxid | null;
   /** The leader's last txn when it was elected. */
   readonly elected: Zxid;
-  /** The newest txns that the guest has seen. */
+  /** The newest txns that the observer has seen. */
   readonly seen: readonly Txn[];
   readonly bytesMax: number;
   connect(done: (link: Link | Fault) => void): Closable;
@@ -98,7 +99,7 @@ function peek(
       closed: (why) => failed(new Fault("LINK", why)),
     });
     wire.attach();
-    send(helloPacket(true, 0n, GUEST_SID, 0n));
+    send(helloPacket(true, 0n, UNLISTED_SID, 0n));
   });
   return {
     close: () => {

@@ -1,17 +1,17 @@
-// A guest beside simulated members that behave as Java: what it sends, when it goes to a leader, and
-// what it costs that leader.
+// An unlisted observer beside simulated members that behave as Java: what it sends, when it goes to
+// a leader, and what it costs that leader.
 
 import assert from "node:assert/strict";
 import { Buffer } from "node:buffer";
 import { describe, it } from "node:test";
 import { parseMembership } from "../../lib/server/config/config.ts";
 import { sourceOf } from "../../lib/tools/feed/peer_source.ts";
-import { missedCount } from "../../lib/server/peer/guest/gap.ts";
-import { freeSessionByte } from "../../lib/server/peer/guest/ids.ts";
-import { LAG_MAX, PAUSE_MAX, Pauses } from "../../lib/server/peer/guest/pace.ts";
+import { missedCount } from "../../lib/server/peer/unlisted_observer/gap.ts";
+import { freeSessionByte } from "../../lib/server/peer/unlisted_observer/ids.ts";
+import { LAG_MAX, PAUSE_MAX, Pauses } from "../../lib/server/peer/unlisted_observer/pace.ts";
 import { Cluster, ELECTION_PORT, memberLine, QUORUM_PORT } from "../../lib/sim/cluster.ts";
 import { SimDisk } from "../../lib/sim/disk.ts";
-import { GuestMachine } from "../../lib/sim/guest_machine.ts";
+import { UnlistedObserverMachine } from "../../lib/sim/unlisted_observer_machine.ts";
 import { SimClient } from "../../lib/sim/workload.ts";
 import { SimRandom, World } from "../../lib/sim/world.ts";
 import { filesOf } from "../../lib/server/store/names.ts";
@@ -28,12 +28,12 @@ function stage(kind: "3.9" | "zkpeer" = "3.9", more = {}) {
     kinds: [kind, kind, kind],
     settings,
   });
-  const guest = new GuestMachine(cluster, 1);
+  const unlisted = new UnlistedObserverMachine(cluster, 1);
   const sent: { port: number; bytes: Uint8Array }[] = [];
   const leader = { queuedMax: 0 };
   cluster.internet.tap = ({ local, remote, queued }, bytes) => {
-    if (local.host === guest.host) sent.push({ port: remote.port, bytes: bytes.slice() });
-    if (remote.host === guest.host) leader.queuedMax = Math.max(leader.queuedMax, queued);
+    if (local.host === unlisted.host) sent.push({ port: remote.port, bytes: bytes.slice() });
+    if (remote.host === unlisted.host) leader.queuedMax = Math.max(leader.queuedMax, queued);
   };
   const reach = (claim, ms = 60_000) =>
     assert.ok(world.runFor(ms, claim), `${claim}\n${world.tail(20).join("\n")}`);
@@ -52,16 +52,16 @@ function stage(kind: "3.9" | "zkpeer" = "3.9", more = {}) {
     }
   };
   const join = (list = ALL, options = {}) => {
-    guest.start(list, options);
-    reach(() => guest.isJoined);
+    unlisted.start(list, options);
+    reach(() => unlisted.isJoined);
   };
   const isLevel = () =>
-    guest.isJoined && guest.peer?.tree?.digest() === cluster.leader()?.peer?.tree?.digest();
+    unlisted.isJoined && unlisted.peer?.tree?.digest() === cluster.leader()?.peer?.tree?.digest();
   client.stop();
   for (const node of cluster.nodes) node.start();
   return {
     cluster,
-    guest,
+    unlisted,
     sent,
     leader,
     reach,
@@ -69,11 +69,11 @@ function stage(kind: "3.9" | "zkpeer" = "3.9", more = {}) {
     write,
     join,
     isLevel,
-    warned: () => guest.warnings.join("\n"),
+    warned: () => unlisted.warnings.join("\n"),
   };
 }
 
-describe("a guest", () => {
+describe("an unlisted observer", () => {
   it("sends only a vote for nobody, without a membership", () => {
     const { sent, join } = stage();
     join();
@@ -102,102 +102,105 @@ describe("a guest", () => {
   });
 
   it("learns the members from one of them, and says how its list differs", () => {
-    const { cluster, guest, join, reach, warned } = stage();
+    const { cluster, unlisted, join, reach, warned } = stage();
     join(["server.7=10.0.0.3:2888:3888:observer"]);
     assert.match(
       warned(),
       /server 1 at 10.0.0.1:2888:3888 is not listed.*server 7 is not a member/,
     );
-    assert.equal(guest.peer?.guest?.leader, 3n);
+    assert.equal(unlisted.peer?.unlistedObserver?.leader, 3n);
     cluster.node(3n).crash();
-    reach(() => guest.isJoined && guest.peer?.guest?.leader !== 3n);
+    reach(() => unlisted.isJoined && unlisted.peer?.unlistedObserver?.leader !== 3n);
   });
 
   for (const isAfterEmptyEpoch of [false, true]) {
     it(`stays away from a leader that is only elected${isAfterEmptyEpoch ? ", after an empty epoch" : ""}`, () => {
-      const { cluster, guest, sent, reach, pass } = stage("zkpeer");
+      const { cluster, unlisted, sent, reach, pass } = stage("zkpeer");
       if (isAfterEmptyEpoch) reach(() => cluster.nodes.every(({ peer }) => peer?.server));
       for (const node of cluster.nodes) node.crash();
       const [, follower, leader] = cluster.nodes;
       for (const node of [follower, leader]) node.storage.put("/data/initialize", "");
       leader.start();
-      if (isAfterEmptyEpoch) guest.start(ALL);
+      if (isAfterEmptyEpoch) unlisted.start(ALL);
       pass(1000);
       follower.start();
       reach(() => leader.roleName === "leading");
       follower.pause();
-      if (!isAfterEmptyEpoch) guest.start(ALL);
+      if (!isAfterEmptyEpoch) unlisted.start(ALL);
       pass(3000);
       assert.deepEqual(sent.filter(({ port }) => port === QUORUM_PORT), []);
       follower.resume();
-      reach(() => guest.isJoined, 10_000);
+      reach(() => unlisted.isJoined, 10_000);
     });
   }
 
   it("leaves when its link is slower than the writes, and comes back", () => {
-    const { guest, leader, join, write, reach, isLevel, warned } = stage();
+    const { unlisted, leader, join, write, reach, isLevel, warned } = stage();
     join();
-    guest.bytesPerMs = 2;
-    while (guest.isJoined && leader.queuedMax < 1e6) write(1, 100);
+    unlisted.bytesPerMs = 2;
+    while (unlisted.isJoined && leader.queuedMax < 1e6) write(1, 100);
     assert.ok(leader.queuedMax < LAG_MAX / 100 * 1200, `${leader.queuedMax} bytes`);
     assert.match(warned(), /it is 10 s behind the leader/);
-    guest.bytesPerMs = Infinity;
+    unlisted.bytesPerMs = Infinity;
     reach(isLevel);
   });
 
   it("stays on a slow link that carries the writes", () => {
-    const { guest, join, write, warned } = stage();
+    const { unlisted, join, write, warned } = stage();
     write(1);
     join();
-    guest.bytesPerMs = 2;
+    unlisted.bytesPerMs = 2;
     write(60, 1000);
     assert.equal(warned(), "");
   });
 
   it("leaves when its disk falls behind", () => {
-    const { guest, join, write, warned } = stage();
+    const { unlisted, join, write, warned } = stage();
     join(ALL, { isKept: true });
-    guest.storage.hold();
+    unlisted.storage.hold();
     write(13, 1000);
     assert.match(warned(), /its disk is 10 s behind/);
   });
 
   for (const [kind, how] of [["3.9", "Ctrl-Z"], ["zkpeer", "SIGSTOP"]] as const) {
     it(`loses its link to a ${kind} leader after ${how} during a snapshot`, () => {
-      const { cluster, guest, write, reach, pass } = stage(kind);
+      const { cluster, unlisted, write, reach, pass } = stage(kind);
       write(600);
       let served;
       cluster.internet.tap = (link) => {
-        if (link.local.port === QUORUM_PORT && link.remote.host === guest.host) served = link;
+        if (link.local.port === QUORUM_PORT && link.remote.host === unlisted.host) served = link;
       };
-      guest.bytesPerMs = 2;
-      guest.start(ALL);
+      unlisted.bytesPerMs = 2;
+      unlisted.start(ALL);
       reach(() => served?.queued > 100_000);
-      if (how === "Ctrl-Z") guest.proc?.run(() => guest.peer?.guest?.fellBehind("suspended"));
+      if (how === "Ctrl-Z") {
+        unlisted.proc?.run(() => unlisted.peer?.unlistedObserver?.fellBehind("suspended"));
+      }
       pass(20);
-      guest.proc?.pause();
+      unlisted.proc?.pause();
       reach(() => !served.isWritable, how === "Ctrl-Z" ? 100 : 60_000);
     });
   }
 
   it("begins no visit just after Ctrl-Z, even if its pause ends then", () => {
-    const { guest, sent, join, pass, reach } = stage();
+    const { unlisted, sent, join, pass, reach } = stage();
     join();
-    const suspend = () => guest.proc?.run(() => guest.peer?.guest?.fellBehind("suspended"));
+    const suspend = () =>
+      unlisted.proc?.run(() => unlisted.peer?.unlistedObserver?.fellBehind("suspended"));
     suspend();
     pass(1990); // of a pause of 2 s
     suspend();
     sent.length = 0;
     pass(900);
     assert.equal(sent.length, 0);
-    reach(() => guest.isJoined);
+    reach(() => unlisted.isJoined);
   });
 
   it("gives up a snapshot that takes too long, and asks for the next ever more rarely", () => {
-    const { guest, write, pass, warned } = stage();
+    const { unlisted, write, pass, warned } = stage();
     write(100);
-    guest.bytesPerMs = 2;
-    guest.start(ALL);
+    unlisted.bytesPerMs = 2;
+    unlisted.start(ALL);
     // Each try takes 20 s, and the pauses between them take 40, 80 and 160 s.
     const tries = [22_000, 50_000, 15_000, 85_000, 15_000, 160_000].map((ms) => {
       pass(ms);
@@ -208,18 +211,18 @@ describe("a guest", () => {
 
   for (const [catchUpMax, answer] of [[500_000, "costly"], [800_000, "found"]] as const) {
     it(`weighs 660 kB of missed txns against a limit of ${catchUpMax} bytes`, () => {
-      const { guest, join, write, pass, reach, isLevel, warned } = stage();
+      const { unlisted, join, write, pass, reach, isLevel, warned } = stage();
       write(2);
       join(ALL, { isKept: true });
-      const after = guest.peer.tree.lastZxid;
+      const after = unlisted.peer.tree.lastZxid;
       pass(1000);
-      guest.kill();
+      unlisted.kill();
       write(600);
       join(ALL, { isKept: true, catchUpMax });
       reach(isLevel);
       assert.equal(/asking for a snapshot/.test(warned()), answer === "costly");
       let missed;
-      sourceOf(guest.peer, null).askMissed(after, "all", (result) => missed = result);
+      sourceOf(unlisted.peer, null).askMissed(after, "all", (result) => missed = result);
       reach(() => missed !== undefined);
       assert.equal(missed.kind, answer);
     });
@@ -227,17 +230,17 @@ describe("a guest", () => {
 
   describe("with clients and the folder of an earlier run", () => {
     const syncsOfRestart = (settings) => {
-      const { cluster, guest, join, write, pass } = stage("zkpeer", settings);
-      const options = { isKept: true, client: { host: guest.host, port: 2181 } };
+      const { cluster, unlisted, join, write, pass } = stage("zkpeer", settings);
+      const options = { isKept: true, client: { host: unlisted.host, port: 2181 } };
       write(3);
       join(ALL, options);
       pass(1000);
-      guest.kill();
+      unlisted.kill();
       write(3);
       const syncs = [];
       cluster.observer.syncing = (_, by) => syncs.push(by);
       join(ALL, options);
-      assert.equal(guest.peer.tree.nodeCount, cluster.leader().peer.tree.nodeCount);
+      assert.equal(unlisted.peer.tree.nodeCount, cluster.leader().peer.tree.nodeCount);
       return syncs.filter((by) => by !== "trunc"); // a short link weighs what it has missed
     };
 
@@ -252,29 +255,29 @@ describe("a guest", () => {
 
   for (const [tickTime, warning] of [["2000", /^$/], ["10000", /short sessions .* will expire/]]) {
     it(`tells whether its sessions are too short for a leader with tickTime=${tickTime}`, () => {
-      const { guest, join, pass, warned } = stage("3.9", { tickTime });
-      join(ALL, { client: { host: guest.host, port: 2181 }, settings: ["diskReserveSize=0"] });
+      const { unlisted, join, pass, warned } = stage("3.9", { tickTime });
+      join(ALL, { client: { host: unlisted.host, port: 2181 }, settings: ["diskReserveSize=0"] });
       pass(20_000);
       assert.match(warned(), warning);
     });
   }
 
   it("copies an ensemble that was made anew", () => {
-    const { cluster, guest, join, write, reach, isLevel } = stage("zkpeer");
+    const { cluster, unlisted, join, write, reach, isLevel } = stage("zkpeer");
     write(3);
     cluster.leader()?.crash();
     join();
-    assert.equal(guest.peer?.guest?.epoch, 2n);
+    assert.equal(unlisted.peer?.unlistedObserver?.epoch, 2n);
     for (const node of cluster.nodes) {
       node.crash();
       node.storage.wipe();
       node.start();
     }
-    reach(() => guest.peer?.guest?.epoch === 1n && isLevel(), 10_000);
+    reach(() => unlisted.peer?.unlistedObserver?.epoch === 1n && isLevel(), 10_000);
   });
 });
 
-it("the sessions of a guest begin with a byte that no member and no open session has", () => {
+it("the sessions of an observer begin with a byte that no member and no open session has", () => {
   const sids = Array.from({ length: 252 }, (_, i) => 256 + i + 1);
   const membership = parseMembership(sids.map((sid) => `server.${sid}=a:1:2`).join("\n"));
   const byteBeside = (...bytes) =>
@@ -307,41 +310,45 @@ it("missed txns are counted across the last election", () => {
   assert.deepEqual(counts, [2, 13, 17, 0]);
 });
 
-describe("a guest beside members that keep their clients", () => {
-  /** How the guest is synced after a step-down, during which the clients have written on. */
+describe("an unlisted observer beside members that keep their clients", () => {
+  /** How the observer is synced after a step-down, during which the clients have written on. */
   async function syncsAfterStepDown(settings) {
     const sim = new HeldClients({ settings: { snapCount: "100000", ...settings } });
     await sim.run(async () => {
-      const guest = new GuestMachine(sim.cluster, 1);
+      const unlisted = new UnlistedObserverMachine(sim.cluster, 1);
       const zk = await sim.at(sim.others[0]);
       await zk.create("/a");
-      guest.start(ALL);
-      await sim.until(() => guest.isJoined);
+      unlisted.start(ALL);
+      await sim.until(() => unlisted.isJoined);
       await sim.sleep(3000);
       assert.equal(await sim.stepDown(), null);
-      guest.proc.pause();
+      unlisted.proc.pause();
       await Promise.all(Array.from({ length: 1000 }, () => zk.set("/a", "new")));
       sim.syncs.length = 0;
-      guest.proc.resume();
-      await sim.until(() => guest.peer.tree.lastZxid === sim.cluster.leader().peer.tree.lastZxid);
+      unlisted.proc.resume();
+      await sim.until(() =>
+        unlisted.peer.tree.lastZxid === sim.cluster.leader().peer.tree.lastZxid
+      );
     });
     return sim.syncs;
   }
 
-  it("is synced by what it has, whatever gap another guest has met", async () => {
+  it("is synced by what it has, whatever gap another unlisted observer has met", async () => {
     const sim = new HeldClients({ settings: { snapCount: "500", snapshotSizeFactor: "1000" } });
     await sim.run(async () => {
-      const [early, late] = [1, 2].map((number) => new GuestMachine(sim.cluster, number));
+      const [early, late] = [1, 2].map((number) =>
+        new UnlistedObserverMachine(sim.cluster, number)
+      );
       const zk = await sim.at(sim.others[0]);
       const write = (count) => Promise.all(Array.from({ length: count }, () => zk.set("/a", "b")));
       const leader = sim.cluster.leader();
       const isLevel = ({ peer }) => peer.tree?.lastZxid === leader.peer.tree.lastZxid;
-      const visit = async (guest) => {
+      const visit = async (unlisted) => {
         sim.syncs.length = 0;
-        guest.start(ALL, { isKept: true });
-        await sim.until(() => guest.isJoined && isLevel(guest));
+        unlisted.start(ALL, { isKept: true });
+        await sim.until(() => unlisted.isJoined && isLevel(unlisted));
         await sim.sleep(1000);
-        guest.kill();
+        unlisted.kill();
         return [...sim.syncs];
       };
       await zk.create("/a");

@@ -1,10 +1,10 @@
-// The table of waits in the manual, row by row: for how long a guest doubts a leader.
+// The table of waits in the manual, row by row: for how long an unlisted observer doubts a leader.
 
 import assert from "node:assert/strict";
 import { readdirSync, readFileSync } from "node:fs";
 import { it } from "node:test";
 import { parseMembership } from "../../lib/server/config/config.ts";
-import { doubtMsOf } from "../../lib/server/peer/guest/doubt.ts";
+import { doubtMsOf } from "../../lib/server/peer/unlisted_observer/doubt.ts";
 import { ServerState } from "../../lib/server/zab/election/election.ts";
 
 const membership = parseMembership([1, 2, 3].map((n) => `server.${n}=zk${n}:2888:3888`).join("\n"));
@@ -80,12 +80,12 @@ const TABLE = {
 };
 
 for (const [row, cases] of Object.entries(TABLE)) {
-  it(`a guest waits as the manual says if the leader ${row}`, () => {
+  it(`the observer waits as the manual says if the leader ${row}`, () => {
     assert.deepEqual(cases.map(([heard]) => doubtMs(heard)), cases.map(([, ms]) => ms));
   });
 }
 
-it("a guest doubts an older epoch than its own for twice syncLimit, unless a quorum is in it", () => {
+it("the observer doubts an older epoch than its own for twice syncLimit, unless a quorum is in it", () => {
   const seen = { epoch: 6n, zxid: 0n };
   assert.equal(doubtMs({ seen, others: ["looking"] }), 2 * SYNC);
   assert.equal(doubtMs({ seen, others: ["following"] }), 0);

@@ -1,8 +1,8 @@
-// A guest opens nothing that the members keep shut, and uses none of their files.
+// An unlisted observer opens nothing that the members keep shut, and uses none of their files.
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { guestConfig } from "../../lib/server/peer/guest/config.ts";
+import { unlistedObserverConfig } from "../../lib/server/peer/unlisted_observer/config.ts";
 import { SimRandom } from "../../lib/sim/world.ts";
 
 const at = (host) => ({ host, port: 9 });
@@ -11,11 +11,11 @@ const bare = at("127.0.0.1");
 
 function configOf(lines, options = {}) {
   const warnings: string[] = [];
-  const config = guestConfig({
+  const config = unlistedObserverConfig({
     path: "/zoo.cfg",
     readFile: (path) =>
       path === "/zoo.cfg" ? ["dataDir=/member", "server.1=a:1:2", ...lines].join("\n") : null,
-    dataDir: "/guest",
+    dataDir: "/unlisted",
     isKept: false,
     random: new SimRandom(1, "guest"),
     warn: (text) => void warnings.push(text),
@@ -24,7 +24,7 @@ function configOf(lines, options = {}) {
   return { ...config, warned: warnings.join("\n") };
 }
 
-describe("the client port of a guest", () => {
+describe("the client port of an unlisted observer", () => {
   const rows = [
     ["is shut unless asked for", ["clientPort=1", "secureClientPort=2"], {}, null, null, /^$/],
     ["has all addresses if asked", [], { client: at("0.0.0.0") }, at(null), null, /^$/],
@@ -107,7 +107,7 @@ describe("the client port of a guest", () => {
   });
 });
 
-it("a guest needs the users of a member that demands SASL only for clients of its own", () => {
+it("the observer needs the users of a member that demands SASL only for clients of its own", () => {
   const enforced = ["enforce.auth.enabled=true", "enforce.auth.schemes=sasl"];
   for (const lines of [["sessionRequireClientSASLAuth=true"], enforced]) {
     const { requireClientSasl, enforceAuthEnabled } = configOf(lines);
@@ -118,7 +118,7 @@ it("a guest needs the users of a member that demands SASL only for clients of it
   }
 });
 
-it("the metrics port of a guest has the address of the option, and the TLS that is set", () => {
+it("the metrics port of the observer has the address of the option, and the TLS that is set", () => {
   const lines = ["metricsProvider.httpHost=c", "metricsProvider.httpsPort=1"];
   const { prometheus } = configOf(lines, { metrics: bare });
   assert.deepEqual(
@@ -129,24 +129,24 @@ it("the metrics port of a guest has the address of the option, and the TLS that 
   assert.equal(configOf([], { metrics: at("::") }).prometheus?.host, "");
 });
 
-it("a guest uses no file of a member", () => {
+it("the observer uses no file of a member", () => {
   const lines = ["dataLogDir=/logs", "audit.enable=true", "auditlog.file=/audit"];
   const config = configOf(lines, { client: at("b"), settings: ["dataDir=/member"] });
   assert.deepEqual(
     [config.dataDir, config.dataLogDir, config.auditFile, config.configPath],
-    ["/guest", "/guest", null, null],
+    ["/unlisted", "/unlisted", null, null],
   );
   assert.match(config.warned, /dataDir has no effect on an observer; use --data-dir/);
 });
 
-it("a guest with clients refuses or reports a mistyped key for logins in the member's file", () => {
+it("the observer with clients refuses or reports a mistyped key for logins in the member's file", () => {
   const [near, far] = [["enforce.auth.enable=true"], ["enforce.auth.on=true"]];
   assert.throws(() => configOf(near, { client: at("a") }), /misspelt enforce\.auth\.enabled/);
   assert.match(configOf(far, { client: at("a") }).warned, /enforce\.auth\.on\b/);
   assert.equal(configOf([...near, ...far]).warned, "");
 });
 
-it("a guest reports an unknown key of --set, and ignores an id that it is given", () => {
+it("the observer reports an unknown key of --set, and ignores an id that it is given", () => {
   const config = configOf([], { settings: ["sslQuorom=true"], env: { ZKPEER_MYID: "1" } });
   assert.match(config.warned, /sslQuorom.*sslQuorum/);
   assert.match(String(config.sid), /^9\d{18}$/);

@@ -1,5 +1,5 @@
-// What a guest concludes from the answers of members: whether one of them is an established leader,
-// who the members are, and how they differ from the user's list.
+// What an unlisted observer concludes from the answers of members: whether one of them is an
+// established leader, who the members are, and how they differ from the user's list.
 
 import { type Address, addressText, isAnyHost } from "../../../base/address.ts";
 import { isFault } from "../../../base/errors.ts";

@@ -1,6 +1,6 @@
-// Makes the configuration of a guest from a member's file or from a list of members. The guest uses
-// none of a member's files and ports. It opens a port only when asked, and then with the TLS and
-// SASL that the configuration sets for such a port.
+// Makes the configuration of an unlisted observer from a member's file or from a list of members.
+// The observer uses none of a member's files and ports. It opens a port only when asked, and then
+// with the TLS and SASL that the configuration sets for such a port.
 
 import { type Address, isAnyHost } from "../../../base/address.ts";
 import { Fault } from "../../../base/errors.ts";
@@ -13,7 +13,7 @@ import {
   type HostPort,
   loadConfig,
 } from "../../config/config.ts";
-import { drawGuestId } from "./ids.ts";
+import { drawUnlistedId } from "./ids.ts";
 
 /** Like any default, a file and `--set` override these. */
 const DEFAULTS = ["tickTime=2000", "initLimit=10", "syncLimit=10"];
@@ -21,7 +21,7 @@ const PROMETHEUS = "org.apache.zookeeper.metrics.prometheus.PrometheusMetricsPro
 const REQUIRE_SASL = "sessionRequireClientSASLAuth";
 const SET = "--set";
 
-/** Keys that a guest does not use, with a hint for each. */
+/** Keys that an unlisted observer does not use, with a hint for each. */
 const WITHOUT_EFFECT: Readonly<Record<string, string>> = {
   clientPort: "use --client-port",
   clientPortAddress: "use --client-port ADDR:PORT",
@@ -34,7 +34,7 @@ const WITHOUT_EFFECT: Readonly<Record<string, string>> = {
   "readonlymode.enabled": "an observer serves clients only while it has a leader",
 };
 
-export interface GuestOptions {
+export interface UnlistedObserverOptions {
   /** The zoo.cfg of a member. */
   readonly path?: string;
   /** `server.N=...` lines. */
@@ -46,7 +46,7 @@ export interface GuestOptions {
   /** Where to listen. */
   readonly client?: Address | null;
   readonly metrics?: Address | null;
-  /** The user needs TLS on the members' client ports. The guest's clients then need it as well. */
+  /** The user needs TLS on the members' client ports. The observer's clients then need it too. */
   readonly demandsTls?: boolean;
   /** `key=value`. */
   readonly settings?: readonly string[];
@@ -57,7 +57,7 @@ export interface GuestOptions {
 }
 
 /** Faults: CONFIG. */
-export function guestConfig(options: GuestOptions): Config {
+export function unlistedObserverConfig(options: UnlistedObserverOptions): Config {
   const { isKept, metrics = null } = options;
   const read = readConfig(options);
   const ports = clientPorts(read, options);
@@ -85,7 +85,7 @@ export function guestConfig(options: GuestOptions): Config {
 export const refused = (complaints: readonly Complaint[]): Fault =>
   new Fault("CONFIG", complaints.map(complaintText).join("\n"));
 
-function readConfig(options: GuestOptions): Config {
+function readConfig(options: UnlistedObserverOptions): Config {
   const { path = null, members = [], settings = [], dataDir, env, random, warn } = options;
   const own = (key: string, value: string) => ({ key, value, where: "zkpeer observe" });
   const hasClients = Boolean(options.client) || isGiven(options, "secureClientPort");
@@ -98,7 +98,7 @@ function readConfig(options: GuestOptions): Config {
       own("autopurge.purgeInterval", "1"),
       own("admin.enableServer", "false"),
       ...settings,
-      // Without clients, the guest needs no users. A Java member has them outside its zoo.cfg.
+      // Without clients, the observer needs no users. A Java member has them outside its zoo.cfg.
       ...(hasClients ? [] : [own(REQUIRE_SASL, "false"), own("enforce.auth.enabled", "false")]),
       own("dataDir", dataDir),
       own("dataLogDir", dataDir),
@@ -106,7 +106,7 @@ function readConfig(options: GuestOptions): Config {
     ],
     env,
     servesClients: hasClients,
-    guestId: () => drawGuestId(random),
+    unlistedId: () => drawUnlistedId(random),
   });
   if (!result.ok) throw refused(result.complaints.filter(({ severity }) => severity === "error"));
   for (const { where, message, hint } of result.warnings) {
@@ -120,8 +120,8 @@ function readConfig(options: GuestOptions): Config {
   return result.config;
 }
 
-/** Whether the user has set this key for the guest, and not for a member. */
-const isGiven = ({ settings = [] }: GuestOptions, key: string): boolean =>
+/** Whether the user has set this key for the observer, and not for a member. */
+const isGiven = ({ settings = [] }: UnlistedObserverOptions, key: string): boolean =>
   settings.some((word) => [key, `zookeeper.${key}`].includes(word.split("=")[0].trim()));
 
 /** Whether the configuration has TLS for clients, and names no port without it. */
@@ -132,7 +132,10 @@ export function servesOnlyTls({ membership, clientPort, secureClientPort, tls }:
       ports.some((each) => each.secureClientPort !== null));
 }
 
-function clientPorts(read: Config, options: GuestOptions): Pick<Config, "client" | "secureClient"> {
+function clientPorts(
+  read: Config,
+  options: UnlistedObserverOptions,
+): Pick<Config, "client" | "secureClient"> {
   const { client: asked = null, demandsTls, warn } = options;
   const given = givenSecurePort(read, options);
   if (asked !== null && (demandsTls === true || servesOnlyTls(read))) {
@@ -145,7 +148,7 @@ function clientPorts(read: Config, options: GuestOptions): Pick<Config, "client"
 }
 
 /** That of `--set`. An address in a member's file is for that member, so it does not count. */
-function givenSecurePort(read: Config, options: GuestOptions): Address | null {
+function givenSecurePort(read: Config, options: UnlistedObserverOptions): Address | null {
   if (read.secureClient === null || !isGiven(options, "secureClientPort")) return null;
   const named = isGiven(options, "secureClientPortAddress") ? read.secureClientPortAddress : null;
   return { host: named ?? "127.0.0.1", port: read.secureClient.port };

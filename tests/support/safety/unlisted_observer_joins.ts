@@ -1,13 +1,13 @@
-// Guests with wrong lists join an ensemble of Java servers at random moments of its elections,
-// while a client writes. No write may be lost, no thread of a member may end, and no configuration
-// file may change.
+// Unlisted observers with wrong lists join an ensemble of Java servers at random moments of its
+// elections, while a client writes. No write may be lost, no thread of a member may end, and no
+// configuration file may change.
 
 import assert from "node:assert/strict";
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as wait } from "node:timers/promises";
-import { guestConfig } from "../../../lib/server/peer/guest/config.ts";
+import { unlistedObserverConfig } from "../../../lib/server/peer/unlisted_observer/config.ts";
 import { Peer } from "../../../lib/server/peer/peer.ts";
 import { SimRandom } from "../../../lib/sim/world.ts";
 import { ErrorCode } from "../../../lib/codec/txn/opcodes.ts";
@@ -17,7 +17,7 @@ import { fourLetter } from "../servers/java.ts";
 import { type Ensemble, ensemble, type Member } from "../servers/java_ensemble.ts";
 import { doneOnce, eventually, fourTimes, unbroken, within } from "../until.ts";
 
-const GUESTS_OF_AN_ELECTION = 20;
+const JOINS_PER_ELECTION = 20;
 /** From the loss of a leader until a little after the election. */
 const ELECTION_MS = { killed: 1500, stopped: 5000 };
 const WRITE_EVERY_MS = 20;
@@ -25,7 +25,7 @@ const LIMIT = { limitMs: 180_000, everyMs: 200 };
 const LASTING = { timeoutMs: 120_000, connectWithinMs: 120_000 };
 
 export async function joinDuringElections(version: string, joins: number): Promise<void> {
-  const dir = mkdtempSync(join(tmpdir(), "zkpeer-guests-"));
+  const dir = mkdtempSync(join(tmpdir(), "zkpeer-unlisted-"));
   const random = new SimRandom(1, version);
   const tellsMembers = !version.startsWith("3.4.");
   const settings = { maxSessionTimeout: "120000", reconfigEnabled: "true", forceSync: "no" };
@@ -42,16 +42,16 @@ export async function joinDuringElections(version: string, joins: number): Promi
   };
   const elect = async () => {
     const files = java.members.map(configFiles);
-    for (let round = 0; round < joins / GUESTS_OF_AN_ELECTION; round++) {
+    for (let round = 0; round < joins / JOINS_PER_ELECTION; round++) {
       const written = acknowledged.length;
       await eventually(() => acknowledged.length > written, "a write", LIMIT);
       const leader = java.member(await eventually(() => java.leader(), "a leader", LIMIT));
       const how = round % 5 === 1 ? "killed" : "stopped";
       if (how === "killed") await assertThreads(leader);
-      const visits = Array.from({ length: GUESTS_OF_AN_ELECTION }, async () => {
+      const visits = Array.from({ length: JOINS_PER_ELECTION }, async () => {
         const list = wrongList(java.members, tellsMembers, random);
         await wait(random.below(ELECTION_MS[how]));
-        await visit(list, mkdtempSync(join(dir, "guest-")), random);
+        await visit(list, mkdtempSync(join(dir, "unlisted-")), random);
       });
       await Promise.all([replace(java, leader, how), ...visits]);
     }
@@ -114,9 +114,9 @@ function wrongList(members: readonly Member[], mayLack: boolean, random: SimRand
   return lines;
 }
 
-/** Resolves when a guest has joined and left. */
+/** Resolves when an unlisted observer has joined and left. */
 async function visit(members: string[], dataDir: string, random: SimRandom) {
-  const config = guestConfig({ members, dataDir, isKept: false, random });
+  const config = unlistedObserverConfig({ members, dataDir, isKept: false, random });
   const log: string[] = [];
   const ports = hostPorts(config, (_level, _area, text) => void log.push(text));
   let peer;

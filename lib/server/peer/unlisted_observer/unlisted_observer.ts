@@ -1,4 +1,4 @@
-// A guest: an observer that no configuration of the ensemble names. It is not a member. It has no
+// An unlisted observer, which no configuration of the ensemble names. It is not a member. It has no
 // election, listens for no server, and sends no membership and no epoch.
 //
 //   searching --found--> connecting --> visiting (roles/learner.ts) --> pausing --> searching
@@ -6,7 +6,7 @@
 // search.ts finds the leader, and pace.ts decides when to leave it and for how long.
 //
 // Its clients wait for the next leader as those of a member do (client_hold.ts). They cannot wait
-// long, so the guest also searches for a successor of its leader while it pauses, and while that
+// long, so the observer also searches for a successor of its leader while it pauses, and while that
 // leader is silent.
 
 import { type Address, addressText, isLoopback } from "../../../base/address.ts";
@@ -35,18 +35,18 @@ import {
 import { electionAddresses, learnerRoleOptions } from "../settings.ts";
 import { differences, isWith, misnumbered, toldMembership } from "./answers.ts";
 import { CATCH_UP_MAX, weighGap } from "./gap.ts";
-import { freeSessionByte, GUEST_SID, isGuestId, usesSessionByte } from "./ids.ts";
+import { freeSessionByte, isUnlistedId, UNLISTED_SID, usesSessionByte } from "./ids.ts";
 import { LeaderTick } from "./leader_tick.ts";
 import { LAG_MAX, Pace, Pauses, PROBE_FOR_CLIENTS_MS, PROBE_MS, RETRY_MIN } from "./pace.ts";
 import { type FoundLeader, LeaderSearch } from "./search.ts";
 
 export interface Clearance {
-  /** The guest's address as a member sees it; null if that member does not tell. */
+  /** The observer's address as a member sees it; null if that member does not tell. */
   readonly address: string | null;
 }
 
-export interface GuestHandler extends MemberHandler {
-  /** The guest joins, but serves no client before {@link Guest.clear}. */
+export interface UnlistedObserverHandler extends MemberHandler {
+  /** The observer joins, but serves no client before {@link UnlistedObserver.clear}. */
   readonly needsClearance?: boolean;
 }
 
@@ -55,7 +55,7 @@ export interface SideLink {
   readonly options: LearnerRoleOptions;
   /** Fault LENGTH: the missed txns would cost the leader too much. */
   readonly network: Pick<Network, "dial">;
-  /** Calls `cut` when the link has lasted too long or the guest leaves, unless closed before. */
+  /** Calls `cut` when the link has lasted too long or the observer leaves, unless closed before. */
   limit(cut: (why: string) => void): Closable;
 }
 
@@ -67,16 +67,16 @@ interface Stay {
   readonly began: Millis;
   servedSince: Millis | null;
   isBehind: boolean;
-  /** The leader of a later epoch, if the guest leaves for one. */
+  /** The leader of a later epoch, if the observer leaves for one. */
   successor: FoundLeader | null;
 }
 
-export class Guest implements LearnerContext, Succession {
+export class UnlistedObserver implements LearnerContext, Succession {
   readonly current: CurrentRole;
   readonly #context: RoleContext;
   readonly #config: Config;
   readonly #ports: ElectionPorts & { readonly random: Random };
-  readonly #handler: GuestHandler;
+  readonly #handler: UnlistedObserverHandler;
   readonly #clock: Clock;
   readonly #search: LeaderSearch;
   readonly #pauses = new Pauses();
@@ -101,7 +101,7 @@ export class Guest implements LearnerContext, Succession {
   #stay: Stay | null = null;
   /** The last visit ended before its sync began. */
   #wasRefused = false;
-  /** The guest has all that was committed before this time. */
+  /** The observer has all that was committed before this time. */
   #levelAt: Millis = -Infinity;
   /** The leader with which its clients were served last. */
   #served: FoundLeader | null = null;
@@ -113,7 +113,7 @@ export class Guest implements LearnerContext, Succession {
     context: RoleContext,
     config: Config,
     ports: ElectionPorts & { readonly random: Random },
-    handler: GuestHandler,
+    handler: UnlistedObserverHandler,
   ) {
     this.#context = context;
     this.#config = config;
@@ -167,7 +167,7 @@ export class Guest implements LearnerContext, Succession {
     return this.#stay?.address ?? null;
   }
 
-  /** The leader's epoch; null unless the guest is synced. */
+  /** The leader's epoch; null unless the observer is synced. */
   get epoch(): Epoch | null {
     return (this.#stay?.servedSince ?? null) === null ? null : this.#epochs.current;
   }
@@ -226,7 +226,7 @@ export class Guest implements LearnerContext, Succession {
     this.#closeClients("tree_replaced");
   }
 
-  /** For the txns after a zxid. Null unless the guest is synced. */
+  /** For the txns after a zxid. Null unless the observer is synced. */
   sideLink(after: Zxid): SideLink | null {
     if (this.#stay === null || this.#stay.servedSince === null) return null;
     const { leader, address } = this.#stay;
@@ -249,7 +249,7 @@ export class Guest implements LearnerContext, Succession {
 
   // ---- its clients --------------------------------------------------------------------------------
 
-  /** Lets the guest serve clients from now on. */
+  /** Lets the observer serve clients from now on. */
   clear(clearance: Clearance): void {
     this.#clearance = clearance;
     this.#serve(this.#stay?.role.server ?? null);
@@ -326,8 +326,8 @@ export class Guest implements LearnerContext, Succession {
   }
 
   /**
-   * A pause spares the leader that the guest has left. So it ends early for a successor, if clients
-   * wait for one or if that leader has fallen `silent`.
+   * A pause spares the leader that the observer has left. So it ends early for a successor, if
+   * clients wait for one or if that leader has fallen `silent`.
    */
   #pauseFor(ms: Millis, silent: FoundLeader | null = null): void {
     const former = silent ?? (this.#areClientsWaiting ? this.#served : null);
@@ -355,7 +355,7 @@ export class Guest implements LearnerContext, Succession {
     this.#forget(() => this.#isReady() ? this.#connect(leader) : this.#look());
   }
 
-  /** Sets the guest's own history aside, because the ensemble has another. */
+  /** Sets the observer's own history aside, because the ensemble has another. */
   #forget(done: () => void): void {
     const { replica, note } = this.#context;
     note("warn", "observe", "the ensemble has another history than this observer: copying it anew");
@@ -468,7 +468,7 @@ export class Guest implements LearnerContext, Succession {
 
   #optionsFor({ sid }: FoundLeader, address: Address): LearnerRoleOptions {
     const options = learnerRoleOptions(this.#config, this.#membership, sid, true);
-    return { ...options, sid: GUEST_SID, isGuest: true, addresses: [address] };
+    return { ...options, sid: UNLISTED_SID, isUnlisted: true, addresses: [address] };
   }
 
   get #syncMaxMs(): Millis {
@@ -509,9 +509,9 @@ export class Guest implements LearnerContext, Succession {
     this.#membership = membership;
     this.#configText = text;
     this.#search.learned(membership);
-    const twin = [...membership.members.keys()].find(isGuestId);
+    const twin = [...membership.members.keys()].find(isUnlistedId);
     if (twin !== undefined) {
-      const hint = `give it an id below ${GUEST_SID}`;
+      const hint = `give it an id below ${UNLISTED_SID}`;
       this.#context.fatal(new Fault("CONFIG", `server ${twin} has an observer's id`, { hint }));
     } else if (this.#sessions !== null && usesSessionByte(membership, this.#sessions.byte)) {
       this.#sessions = null;
@@ -562,7 +562,7 @@ export class Guest implements LearnerContext, Succession {
     if (this.#wasRefused) this.#failures += 1;
     // Without a log, a sync that was broken off leads back to an old snapshot.
     this.#levelAt = servedSince === null ? -Infinity : stay.pace.levelAt;
-    // A leader with short time limits drops a slow guest before the guest leaves.
+    // A leader with short time limits drops a slow observer before it leaves by itself.
     const wasBehind = isBehind || now - stay.pace.levelAt > LAG_MAX / 2;
     const pause = successor !== null ? 0 : this.#pauses.after({
       lastedMs: now - stay.began,
@@ -644,8 +644,8 @@ const tooLarge = (bytesMax: number): Fault =>
   );
 
 /**
- * The store tells the operator of a member to move damaged files away. A guest replaces its own
- * files by itself, and its operator might apply that hint to a member.
+ * The store tells the operator of a member to move damaged files away. This observer replaces its
+ * own files by itself, and its operator might apply that hint to a member.
  */
 const withoutMemberHint = (why: string): string =>
   why.replace(/\); (?:(?!\); ).)*let the server copy from the leader.*$/, ")");

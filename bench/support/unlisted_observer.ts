@@ -4,7 +4,7 @@
 
 import { createInterface } from "node:readline";
 import process from "node:process";
-import { guestConfig } from "../../lib/server/peer/guest/config.ts";
+import { unlistedObserverConfig } from "../../lib/server/peer/unlisted_observer/config.ts";
 import { memberLines } from "../../lib/tools/remote/target.ts";
 import { observerFolder } from "../../lib/cli/observe/folder.ts";
 import { hostPorts } from "../../lib/host/wiring/host_ports.ts";
@@ -17,7 +17,7 @@ const lines = memberLines(list) ?? [];
 /** Returns a visit: it resolves when the observer has joined and left. */
 function prepare(): () => Promise<void> {
   const folder = observerFolder(null);
-  const config = guestConfig({
+  const config = unlistedObserverConfig({
     members: lines,
     dataDir: folder.path,
     isKept: false,

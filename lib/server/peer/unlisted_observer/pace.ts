@@ -1,19 +1,21 @@
-// Limits what a guest costs the leader. A Java leader queues packets for a learner without limit,
-// as long as the learner answers a ping now and then. So the guest measures its own lag, and leaves.
+// Limits what an unlisted observer costs the leader. A Java leader queues packets for a learner
+// without limit, as long as the learner answers a ping now and then. So the observer measures its
+// own lag, and leaves.
 //
-// It sends probes whose answers wait in that same queue. An answer proves that the guest has read
-// everything that was queued before the probe was sent. No clock of another machine is involved.
+// It sends probes whose answers wait in that same queue. An answer proves that the observer has
+// read everything that was queued before the probe was sent. No clock of another machine is
+// involved.
 
 import { Deque } from "../../../base/deque.ts";
 import type { Zxid } from "../../../base/ids.ts";
 import type { Millis } from "../../../base/time.ts";
 
-/** The leader holds the writes of at most this time for a guest that is synced. */
+/** The leader holds the writes of at most this time for an unlisted observer that is synced. */
 export const LAG_MAX: Millis = 10_000;
 export const PROBE_MS: Millis = 1000;
-/** A hold counts from the leader's last packet. So a guest that serves clients probes more often. */
+/** A hold counts from the leader's last packet. So with clients the observer probes more often. */
 export const PROBE_FOR_CLIENTS_MS: Millis = 250;
-/** A guest that has waited this long for its leader asks the voters whether they have a newer one. */
+/** After waiting this long for its leader, the observer asks the voters for a newer one. */
 const OVERDUE_MS: Millis = 1000;
 
 /** The lag of one visit to a leader. */
@@ -34,12 +36,12 @@ export class Pace {
     this.#levelAt = now;
   }
 
-  /** The guest is behind if no answer comes until then. */
+  /** The observer is behind if no answer comes until then. */
   get deadline(): Millis {
     return this.#deadline;
   }
 
-  /** A guest that is synced has all that the leader committed before this time. */
+  /** Once it is synced, the observer has all that the leader committed before this time. */
   get levelAt(): Millis {
     return this.#levelAt;
   }
@@ -70,7 +72,7 @@ export class Pace {
     this.#logging = durable < appended ? { zxid: appended, since: now } : null;
   }
 
-  /** Why the guest must leave, or null. */
+  /** Why the observer must leave, or null. */
   whyBehind(now: Millis): string | null {
     const behind = `${LAG_MAX / 1000} s behind the leader`;
     if (now - (this.#logging?.since ?? now) >= LAG_MAX) return `its disk is ${behind}`;
@@ -84,7 +86,7 @@ export class Pace {
 /** How a visit to a leader went. */
 export interface Visit {
   readonly lastedMs: Millis;
-  /** For how long the guest was synced. */
+  /** For how long the observer was synced. */
   readonly servedMs: Millis;
   readonly tookSnapshot: boolean;
   readonly wasBehind: boolean;
@@ -94,7 +96,7 @@ const SHORT_VISIT: Millis = 2000;
 export const RETRY_MIN: Millis = 100;
 const RETRY_MAX: Millis = 10_000;
 const PAUSE_MIN: Millis = 2000;
-/** The longest pause. A guest that stays for as long begins again with the shortest. */
+/** The longest pause. An observer that stays for as long begins again with the shortest. */
 export const PAUSE_MAX: Millis = 300_000;
 
 /** The pauses between visits. They grow with each visit that was costly for the leader. */
@@ -108,7 +110,7 @@ export class Pauses {
       this.#pause = 0;
       this.#hadSnapshot = false;
     }
-    // Every guest needs one snapshot.
+    // Every unlisted observer needs one snapshot.
     const isCostly = wasBehind || (tookSnapshot && (this.#hadSnapshot || servedMs === 0));
     this.#hadSnapshot ||= tookSnapshot;
     this.#retry = servedMs >= SHORT_VISIT ? 0 : Math.min(RETRY_MAX, this.#retry * 2 || RETRY_MIN);

@@ -7,7 +7,7 @@ import { exchangeBytes } from "../../admin/exchange.ts";
 import type { Closable } from "../../../ports.ts";
 import type { ElectionPorts } from "../links/election.ts";
 
-/** A firewall before a client port delays the guest by this much. */
+/** A firewall before a client port delays the observer by this much. */
 const ANSWER_MS: Millis = 1000;
 
 /** The strongest first. One member that serves is proof: a leader may have `leaderServes=no`. */

@@ -1,13 +1,14 @@
 // Users who run `zkpeer observe` during a run: with right and wrong lists, over slow and cut links,
 // with slow disks and stopped processes. The busy clients of the run use them too. At the end, an operator may force fewer members on the
-// ensemble while guests still know the old ones. guest_checks.ts has the rules.
+// ensemble while unlisted observers still know the old ones. unlisted_observer_checks.ts has the
+// rules.
 
 import type { Millis } from "../base/time.ts";
-import { PAUSE_MAX } from "../server/peer/guest/pace.ts";
+import { PAUSE_MAX } from "../server/peer/unlisted_observer/pace.ts";
 import type { Checks } from "./checks.ts";
 import { CLIENT_PORT, type Cluster, ELECTION_PORT, type Node, QUORUM_PORT } from "./cluster.ts";
-import { GuestChecks } from "./guest_checks.ts";
-import { GuestMachine } from "./guest_machine.ts";
+import { UnlistedObserverChecks } from "./unlisted_observer_checks.ts";
+import { UnlistedObserverMachine } from "./unlisted_observer_machine.ts";
 import type { SimClient } from "./workload.ts";
 import type { SimRandom } from "./world.ts";
 
@@ -26,14 +27,14 @@ const TROUBLES = [
 /** The longest time of a trouble. Most are much shorter. */
 const TROUBLE_MAX: Millis = 40_000;
 const JOIN_MS: Millis = PAUSE_MAX + 60_000;
-/** For how long the first member is alone with the guests after a forced change. */
+/** For how long the first member is alone with the unlisted observers after a forced change. */
 const ALONE_MS: Millis = 10_000;
 
 /** Runs the world until `claim` is true. False, and a violation, if it is not within `ms`. */
 type Within = (ms: Millis, claim: () => boolean, what: string) => boolean;
 
-export class Guests {
-  readonly machines: readonly GuestMachine[];
+export class UnlistedObservers {
+  readonly machines: readonly UnlistedObserverMachine[];
   readonly #cluster: Cluster;
   readonly #random: SimRandom;
   readonly #violation: (what: string) => void;
@@ -45,31 +46,35 @@ export class Guests {
     this.#violation = (what) => checks.violation(what);
     this.#random = cluster.world.random("guests");
     const length = this.#random.between(2, 3);
-    this.machines = Array.from({ length }, (_, i) => new GuestMachine(cluster, i + 1));
-    new GuestChecks(cluster, checks).watch(this.machines);
+    this.machines = Array.from({ length }, (_, i) => new UnlistedObserverMachine(cluster, i + 1));
+    new UnlistedObserverChecks(cluster, checks).watch(this.machines);
   }
 
   start(): void {
     for (const machine of this.machines) this.#trouble(machine, "restart");
   }
 
-  /** What these clients see at a guest must pass the checks of all histories. */
+  /** What these clients see at an unlisted observer must pass the checks of all histories. */
   admit(clients: readonly SimClient[]): void {
     this.#clients = clients;
-    for (const client of clients) client.guests = this.machines;
+    for (const client of clients) client.unlistedObservers = this.machines;
   }
 
   /** No more troubles begin. Those under way outlast the repairs, so the clients leave. */
   stop(): void {
     this.#isStopped = true;
-    for (const client of this.#clients) client.leaveGuests();
+    for (const client of this.#clients) client.leaveUnlistedObservers();
   }
 
-  /** After the repairs, each guest must get the leader's tree, whatever its list is. */
+  /** After the repairs, each unlisted observer must get the leader's tree, whatever its list is. */
   finish(within: Within): void {
-    const isLevel = ({ isJoined, peer }: GuestMachine): boolean =>
+    const isLevel = ({ isJoined, peer }: UnlistedObserverMachine): boolean =>
       isJoined && peer?.tree?.digest() === this.#cluster.leader()?.peer?.tree?.digest();
-    const isWell = within(JOIN_MS, () => this.machines.every(isLevel), "guests after healing");
+    const isWell = within(
+      JOIN_MS,
+      () => this.machines.every(isLevel),
+      "unlisted observers after healing",
+    );
     for (const { name, faults } of this.machines) {
       for (const { message } of faults) this.#violation(`${name} ends by itself: ${message}`);
     }
@@ -77,13 +82,13 @@ export class Guests {
   }
 
   /** Most servers are lost. The operator writes new files for the others, and starts one by one. */
-  #forceMembers(within: Within, isLevel: (machine: GuestMachine) => boolean): void {
+  #forceMembers(within: Within, isLevel: (machine: UnlistedObserverMachine) => boolean): void {
     const { files, nodes, voters, world } = this.#cluster;
     if (files === null) return;
     const left = voters.slice(0, 2);
     for (const node of nodes) node.crash();
     files.force(left);
-    world.count("a forced change of members beside guests");
+    world.count("a forced change of members beside unlisted observers");
     left[0].start();
     for (const node of left.slice(1)) world.after(ALONE_MS, () => node.start());
     const serves = ({ peer, membership }: Node): boolean =>
@@ -95,11 +100,11 @@ export class Guests {
     );
   }
 
-  #trouble(machine: GuestMachine, trouble: (typeof TROUBLES)[number]): void {
+  #trouble(machine: UnlistedObserverMachine, trouble: (typeof TROUBLES)[number]): void {
     const { world } = this.#cluster;
     const random = this.#random;
     world.note(machine.name, trouble);
-    world.count(`guest: ${trouble}`);
+    world.count(`unlisted observer: ${trouble}`);
     const repair = this.#begin(machine, trouble);
     world.after(random.below(random.oneIn(3) ? TROUBLE_MAX : TROUBLE_MAX / 10), () => {
       repair();
@@ -108,7 +113,7 @@ export class Guests {
   }
 
   /** Returns what ends the trouble. */
-  #begin(machine: GuestMachine, trouble: (typeof TROUBLES)[number]): () => void {
+  #begin(machine: UnlistedObserverMachine, trouble: (typeof TROUBLES)[number]): () => void {
     const { internet, nodes } = this.#cluster;
     switch (trouble) {
       case "restart":
@@ -145,7 +150,7 @@ export class Guests {
     const right = ({ sid, host }: Node): string => line(sid, host);
     const one = random.pick(nodes);
     const kind = random.pick(LISTS);
-    world.count(`guest's list: ${kind}`);
+    world.count(`unlisted observer's list: ${kind}`);
     switch (kind) {
       case "right":
         return nodes.map(right);

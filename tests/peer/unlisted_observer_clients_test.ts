@@ -1,24 +1,25 @@
-// A guest keeps its clients through an election as a member does, and closes them at once where they
-// would wait in vain. The seeds with guests have clients that move (lib/sim/guests.ts).
+// An unlisted observer keeps its clients through an election as a member does, and closes them at
+// once where they would wait in vain. The seeds with unlisted observers have clients that move
+// (lib/sim/unlisted_observers.ts).
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { CLIENT_PORT, ELECTION_PORT, memberLine } from "../../lib/sim/cluster.ts";
-import { GuestMachine } from "../../lib/sim/guest_machine.ts";
+import { UnlistedObserverMachine } from "../../lib/sim/unlisted_observer_machine.ts";
 import { HeldClients } from "./held_clients.ts";
-import { atGuest, java, KEPT, replaceLeader } from "./guest_clients_story.ts";
+import { atUnlisted, java, KEPT, replaceLeader } from "./unlisted_observer_clients_story.ts";
 
 const closedFor = (reason) => ({ kept: 0, closed: 1, [reason]: 1 });
 
-describe("a guest keeps its clients", () => {
+describe("an unlisted observer keeps its clients", () => {
   const ENSEMBLES = { "zkpeers": {}, "Java 3.9": java("3.9"), "Java 3.6": java("3.6") };
   for (const [name, options] of Object.entries(ENSEMBLES)) {
     for (const writes of [true, false]) {
       it(
         `through ten elections in quick succession, ${writes ? "with" : "without"} writes: ${name}`,
-        atGuest(async (sim, guest, zk) => {
+        atUnlisted(async (sim, observer, zk) => {
           for (let i = 0; i < 10; i++) {
-            await replaceLeader(sim, guest);
+            await replaceLeader(sim, observer);
             if (writes) await zk.set("/a", "");
           }
           assert.deepEqual(zk.seen, []);
@@ -29,70 +30,74 @@ describe("a guest keeps its clients", () => {
 
   it(
     "after it has served them for longer than their timeout",
-    atGuest(async (sim, guest, zk) => {
+    atUnlisted(async (sim, observer, zk) => {
       await sim.sleep(60_000);
-      await replaceLeader(sim, guest);
-      assert.deepEqual([zk.seen, guest.warnings.filter((text) => /left/.test(text))], [[], []]);
+      await replaceLeader(sim, observer);
+      assert.deepEqual([zk.seen, observer.warnings.filter((text) => /left/.test(text))], [[], []]);
     }),
   );
 
   it(
     "through an election that takes two seconds",
-    atGuest(async (sim, guest, zk) => {
+    atUnlisted(async (sim, observer, zk) => {
       sim.others[0].crash();
       sim.leader.crash();
       await sim.sleep(1700);
       sim.others[0].start();
       await zk.set("/a", "");
-      assert.deepEqual(guest.lastHold, KEPT);
+      assert.deepEqual(observer.lastHold, KEPT);
     }),
   );
 
   it(
     "when the voters replace a leader that has fallen silent",
-    atGuest(async (sim, guest, zk) => {
+    atUnlisted(async (sim, observer, zk) => {
       const { leader, others, cluster: { internet } } = sim;
       leader.pause();
       const write = zk.set("/a", "");
       await sim.sleep(1300);
       for (const { host } of others) internet.separate(host, leader.host);
       assert.equal((await write).version, 1);
-      assert.deepEqual([zk.seen, guest.lastHold], [[], KEPT]);
+      assert.deepEqual([zk.seen, observer.lastHold], [[], KEPT]);
     }, { settings: { tickTime: "2000" } }),
   );
 
   it(
     "with a leader that was only slow, and stops asking the voters",
-    atGuest(async (sim, guest, zk) => {
+    atUnlisted(async (sim, observer, zk) => {
       let asked = 0;
       sim.cluster.internet.tap = ({ local, remote }) => {
-        if (local.host === guest.host && remote.port === ELECTION_PORT) asked += 1;
+        if (local.host === observer.host && remote.port === ELECTION_PORT) asked += 1;
       };
-      guest.bytesPerMs = 0.02;
+      observer.bytesPerMs = 0.02;
       await sim.until(() => asked > 0);
-      guest.bytesPerMs = Infinity;
+      observer.bytesPerMs = Infinity;
       await sim.sleep(8000);
       asked = 0;
       await sim.sleep(5000);
-      assert.deepEqual([asked, zk.seen, guest.lastHold], [0, [], null]);
+      assert.deepEqual([asked, zk.seen, observer.lastHold], [0, [], null]);
     }),
   );
 });
 
-describe("a guest closes its clients at once", () => {
+describe("an unlisted observer closes its clients at once", () => {
   const closes = (reason, withinMs, cause, options) =>
-    atGuest(async (sim, guest) => {
-      await cause(sim, guest);
-      await sim.until(() => guest.lastHold !== null, withinMs);
-      assert.deepEqual(guest.lastHold, closedFor(reason));
+    atUnlisted(async (sim, observer) => {
+      await cause(sim, observer);
+      await sim.until(() => observer.lastHold !== null, withinMs);
+      assert.deepEqual(observer.lastHold, closedFor(reason));
     }, options);
-  const tell = (order) => (_, guest) => guest.proc.run(() => order(guest.peer.guest));
+  const tell = (order) => (_, observer) =>
+    observer.proc.run(() => order(observer.peer.unlistedObserver));
 
-  it("when it falls behind", closes("not_serving", 0, tell((guest) => guest.fellBehind("slow"))));
+  it(
+    "when it falls behind",
+    closes("not_serving", 0, tell((observer) => observer.fellBehind("slow"))),
+  );
 
   it(
     "when it needs a snapshot",
-    closes("tree_replaced", 0, tell((guest) => guest.askSnapshot(""))),
+    closes("tree_replaced", 0, tell((observer) => observer.askSnapshot(""))),
   );
 
   it(
@@ -115,13 +120,13 @@ describe("a guest closes its clients at once", () => {
 
   it(
     "when it has missed an epoch",
-    closes("skipped_epoch", 500, (sim, guest) => sim.missEpoch(guest)),
+    closes("skipped_epoch", 500, (sim, observer) => sim.missEpoch(observer)),
   );
 
   it(
     "when a new member makes session ids like its own",
-    closes("not_serving", 500, async (sim, guest) => {
-      const [id] = guest.peer.tree.sessions.keys();
+    closes("not_serving", 500, async (sim, observer) => {
+      const [id] = observer.peer.tree.sessions.keys();
       const operator = await sim.at(sim.leader);
       await operator.reconfig({ add: [`server.${id >> 56n}=10.0.9.9:2888:3888:observer;2181`] });
     }, {
@@ -133,14 +138,14 @@ describe("a guest closes its clients at once", () => {
   it("when the ensemble was made anew", closes("tree_replaced", 2000, (sim) => sim.loseData()));
 });
 
-describe("a guest that gets a snapshot while its clients wait", () => {
+describe("an unlisted observer that gets a snapshot while its clients wait", () => {
   const options = { ...java("3.9"), settings: { forceSnapshotSync: "true" } };
 
   it(
     "keeps them and their watches if it is its own tree",
-    atGuest(async (sim, guest, zk) => {
+    atUnlisted(async (sim, observer, zk) => {
       await zk.addWatch("/a");
-      for (let i = 0; i < 3; i++) await replaceLeader(sim, guest);
+      for (let i = 0; i < 3; i++) await replaceLeader(sim, observer);
       await zk.set("/a", "");
       assert.deepEqual([new Set(sim.syncs), zk.seen], [new Set(["snap"]), ["event 3 /a"]]);
     }, options),
@@ -158,34 +163,34 @@ describe("a guest that gets a snapshot while its clients wait", () => {
   for (const [what, write] of Object.entries(MISSED)) {
     it(
       `closes them if it has missed ${what}`,
-      atGuest(async (sim, guest) => {
+      atUnlisted(async (sim, observer) => {
         const other = await sim.at(sim.leader);
         await sim.sleep(100);
-        const repair = sim.isolate(guest);
+        const repair = sim.isolate(observer);
         await write(other);
         await sim.sleep(50);
         sim.leader.crash();
         repair();
-        await sim.until(() => guest.lastHold !== null);
-        assert.deepEqual(guest.lastHold, closedFor("tree_replaced"));
+        await sim.until(() => observer.lastHold !== null);
+        assert.deepEqual(observer.lastHold, closedFor("tree_replaced"));
       }, options),
     );
   }
 });
 
-it("a guest without clients joins the successor of a silent leader without a pause", () =>
+it("an observer without clients joins the successor of a silent leader without a pause", () =>
   new HeldClients({ ...java("3.9"), settings: { tickTime: "2000", syncLimit: "6" } }).run(
     async (sim) => {
-      const guest = new GuestMachine(sim.cluster, 1);
-      guest.start([1n, 2n, 3n].map((sid) => memberLine(sid, false)));
-      await sim.until(() => guest.isJoined);
+      const observer = new UnlistedObserverMachine(sim.cluster, 1);
+      observer.start([1n, 2n, 3n].map((sid) => memberLine(sid, false)));
+      await sim.until(() => observer.isJoined);
       await (await sim.at(sim.others[0])).create("/a");
       // Each time that it is behind, its pause doubles.
       for (let i = 0; i < 4; i++) {
-        const [leader, { epoch }] = [sim.cluster.leader(), guest.peer.guest];
+        const [leader, { epoch }] = [sim.cluster.leader(), observer.peer.unlistedObserver];
         leader.pause();
         await sim.until(() => sim.cluster.nodes.some((node) => node.currentEpoch > epoch));
-        await sim.until(() => guest.peer.guest.epoch > epoch, 2500);
+        await sim.until(() => observer.peer.unlistedObserver.epoch > epoch, 2500);
         leader.crash();
         leader.start();
         await sim.allServe();
@@ -194,21 +199,21 @@ it("a guest without clients joins the successor of a silent leader without a pau
     },
   ));
 
-describe("for ACLs of the scheme ip, a guest's client", () => {
+describe("for ACLs of the scheme ip, an unlisted observer's client", () => {
   for (
-    const [guestHost, clientHost, seenAs] of [
+    const [observerHost, clientHost, seenAs] of [
       ["10.0.4.1", "127.0.0.1", "10.0.4.1"],
       ["10.0.4.1", "10.0.1.7", "10.0.1.7"],
       ["127.0.0.1", "127.0.0.2", "127.0.0.2"],
     ]
   ) {
-    it(`from ${clientHost} has the address ${seenAs} if the guest has ${guestHost}`, () =>
+    it(`from ${clientHost} has the address ${seenAs} if the observer has ${observerHost}`, () =>
       new HeldClients().run(async (sim) => {
-        const guest = new GuestMachine(sim.cluster, 1, guestHost);
+        const observer = new UnlistedObserverMachine(sim.cluster, 1, observerHost);
         const list = [1n, 2n, 3n].map((sid) => memberLine(sid, false));
-        guest.start(list, { client: { host: guest.host, port: CLIENT_PORT } });
-        await sim.until(() => guest.isJoined);
-        const zk = await sim.at(guest, { host: clientHost });
+        observer.start(list, { client: { host: observer.host, port: CLIENT_PORT } });
+        await sim.until(() => observer.isJoined);
+        const zk = await sim.at(observer, { host: clientHost });
         for (const id of ["127.0.0.1", "127.0.0.2", "10.0.4.1", "10.0.1.7"]) {
           await zk.create(`/${id}`, null, 0, [{ perms: 31, id: { scheme: "ip", id } }]);
           const results = await Promise.allSettled([zk.get(`/${id}`), zk.set(`/${id}`, "")]);

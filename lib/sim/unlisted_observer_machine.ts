@@ -1,8 +1,11 @@
-// A machine beside a simulated ensemble that runs the guest of production. Its disk survives its
+// A machine beside a simulated ensemble that runs the real unlisted observer. Its disk survives its
 // processes, and its links may be slow.
 
 import { Fault } from "../base/errors.ts";
-import { guestConfig, type GuestOptions } from "../server/peer/guest/config.ts";
+import {
+  unlistedObserverConfig,
+  type UnlistedObserverOptions,
+} from "../server/peer/unlisted_observer/config.ts";
 import { Peer } from "../server/peer/peer.ts";
 import type { Link, Network } from "../ports.ts";
 import { CLOSE_REASONS } from "../server/requests/keeping.ts";
@@ -11,7 +14,7 @@ import { SimDisk, SimStorage } from "./disk.ts";
 import { SimNetwork } from "./network.ts";
 import { Process, SimClock, SimTrace } from "./world.ts";
 
-export class GuestMachine {
+export class UnlistedObserverMachine {
   readonly name: string;
   readonly host: string;
   readonly storage: SimStorage;
@@ -39,13 +42,13 @@ export class GuestMachine {
   }
 
   /** Kills the running process, and starts one with this list of members. */
-  start(members: readonly string[], options: Partial<GuestOptions> = {}): void {
+  start(members: readonly string[], options: Partial<UnlistedObserverOptions> = {}): void {
     this.kill();
     const { world, internet } = this.#cluster;
     const proc = new Process(world, this.name);
     const trace = new SimTrace(proc);
     const random = world.random(this.name);
-    const config = guestConfig({
+    const config = unlistedObserverConfig({
       members,
       dataDir: options.isKept ? "/data" : `/tmp/${++this.#starts}`,
       isKept: false,
@@ -80,7 +83,7 @@ export class GuestMachine {
       },
     }, {
       failed: (fault) => void this.faults.push(fault),
-      established: () => world.count("a guest has joined"),
+      established: () => world.count("an unlisted observer has joined"),
     });
     this.proc = proc;
     this.peer = peer;
@@ -101,7 +104,9 @@ export class GuestMachine {
   #held({ heldMs: _, ...counts }: Readonly<Record<string, unknown>>): void {
     this.lastHold = counts;
     for (const reason of ["kept", ...CLOSE_REASONS]) {
-      if (Number(counts[reason]) > 0) this.#cluster.world.count(`a guest's clients: ${reason}`);
+      if (Number(counts[reason]) > 0) {
+        this.#cluster.world.count(`an unlisted observer's clients: ${reason}`);
+      }
     }
   }
 

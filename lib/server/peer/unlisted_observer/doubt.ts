@@ -1,6 +1,7 @@
-// Decides for how long a member must say that it leads until a guest believes it. Releases before
-// 3.4.13 and 3.5.4 count a guest that comes while they choose their epoch (ZOOKEEPER-2959), and a
-// vote cannot always show that they are past that. search.ts collects the evidence.
+// Decides for how long a member must say that it leads until an unlisted observer believes it.
+// Releases before 3.4.13 and 3.5.4 count an unlisted observer that comes while they choose their
+// epoch (ZOOKEEPER-2959), and a vote cannot always show that they are past that. search.ts collects
+// the evidence.
 
 import { addressText } from "../../../base/address.ts";
 import { type Epoch, type Sid, type Zxid, zxidOf } from "../../../base/ids.ts";
@@ -15,16 +16,16 @@ import { isSameRole, isWith, tellsEpoch } from "./answers.ts";
 import type { Testimony } from "./witnesses.ts";
 
 /**
- * A leader of 3.4 may count a guest while it chooses its epoch (ZOOKEEPER-2959). Its answer must
- * stay the same for this long. Its followers try to connect once a second.
+ * A leader of 3.4 may count an unlisted observer while it chooses its epoch (ZOOKEEPER-2959). Its
+ * answer must stay the same for this long. Its followers try to connect once a second.
  */
 export const SETTLE_34: Millis = 2000;
 /** Its followers must have answered for this long. They may be heard one round later than it. */
 const FOLLOWED_34: Millis = SETTLE_34 / 2;
-/** Voters that do not answer by then may be out of the guest's reach. */
+/** Voters that do not answer by then may be out of the observer's reach. */
 const SILENT_MS: Millis = 1000;
 
-/** The newest epoch that the guest has accepted, and its last txn. */
+/** The newest epoch that the observer has accepted, and its last txn. */
 export interface Seen {
   readonly epoch: Epoch;
   readonly zxid: Zxid;
@@ -48,7 +49,7 @@ export interface Evidence {
   readonly testimony: Testimony;
   /** All members that answer, by the text of an election address. */
   readonly heard: ReadonlyMap<string, Heard>;
-  /** The answer of the last leader that the guest has believed. */
+  /** The answer of the last leader that the observer has believed. */
   readonly lastLeader: Notification | null;
   readonly seen: Seen;
 }
@@ -80,7 +81,7 @@ function succeedsLast({ claim: { answer }, lastLeader }: Evidence): boolean {
   return lastLeader !== null && [0n, 1n].includes(answer.peerEpoch - lastLeader.peerEpoch);
 }
 
-/** Whether a later leader tells the epoch of the last one, in which the guest saw no txn. */
+/** Whether a later leader tells the epoch of the last one, in which the observer saw no txn. */
 function repeatsEmptyEpoch({ claim: { answer }, lastLeader, seen }: Evidence): boolean {
   return lastLeader?.peerEpoch === answer.peerEpoch && !isSameRole(lastLeader, answer) &&
     seen.zxid <= zxidOf(answer.peerEpoch, 0n);

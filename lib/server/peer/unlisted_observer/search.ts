@@ -1,6 +1,6 @@
-// How a guest finds the leader without taking part in elections. It asks the listed addresses, then
-// also those that members tell, until one of them says that it leads an established epoch. The
-// numbers and roles in the user's list decide only how long it waits (doubt.ts).
+// How an unlisted observer finds the leader without taking part in elections. It asks the listed
+// addresses, then also those that members tell, until one of them says that it leads an established
+// epoch. The numbers and roles in the user's list decide only how long it waits (doubt.ts).
 //
 //   ask ... "I lead epoch E" --> connect to its quorum port --> ask again: the same? --> the link
 //
@@ -31,7 +31,7 @@ import {
   toldMembership,
 } from "./answers.ts";
 import { doubtMsOf, type Heard, type Seen, SETTLE_34 } from "./doubt.ts";
-import { IDS_OF_A_GUEST } from "./ids.ts";
+import { IDS_PER_OBSERVER } from "./ids.ts";
 import { Informant } from "./informant.ts";
 import { Witnesses } from "./witnesses.ts";
 
@@ -183,7 +183,7 @@ export class LeaderSearch {
   #informantAt(address: Address): Informant | undefined {
     const key = addressText(address);
     const { size } = this.#informants;
-    if (!this.#informants.has(key) && size < IDS_OF_A_GUEST) {
+    if (!this.#informants.has(key) && size < IDS_PER_OBSERVER) {
       const { sid, electionConnectTimeoutMs: withinMs, tcpKeepAlive } = this.#config;
       const id = sid + BigInt(size);
       this.#informants.set(key, new Informant(address, id, withinMs, this.#ports, tcpKeepAlive));
@@ -259,7 +259,7 @@ export class LeaderSearch {
   /** The known client ports of this leader and its followers, unless another member may be there. */
   #clientPorts(claim: Notification): Address[] {
     const { membership: listed, clientPort: usual, sslQuorum } = this.#config;
-    // Releases with TLS between members do not count a guest.
+    // Releases with TLS between members do not count an unlisted observer.
     if (sslQuorum) return [];
     const members = [listed, ...this.#told.values()].flatMap((
       { members },
