@@ -1,5 +1,6 @@
 // Real sockets of a port for clients: their work takes turns, and the links of members do not wait
 // for it. The test is the server's turns, and decides when a task runs.
+// Runs in its own process: it counts all work that the process still awaits.
 
 import assert from "node:assert/strict";
 import { Buffer } from "node:buffer";
