@@ -1,7 +1,7 @@
 // `zkpeer step-down`: moves the leadership to another member, without stopping any.
 
-import { healthOf, mayStop } from "../server/admin/health.ts";
-import { type EnsembleView, leaderOf, sidsOf, withRole } from "../server/admin/ensemble_view.ts";
+import { healthOf, mayStop } from "../tools/status/health.ts";
+import { type EnsembleView, leaderOf, sidsOf, withRole } from "../tools/status/ensemble_view.ts";
 import { addressText } from "../base/address.ts";
 import type { Sid } from "../base/ids.ts";
 import type { Millis } from "../base/time.ts";

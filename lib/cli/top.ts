@@ -2,7 +2,7 @@
 
 import { setTimeout as wait } from "node:timers/promises";
 import type { Millis } from "../base/time.ts";
-import { type Status, statusOf } from "../server/admin/status.ts";
+import { type Status, statusOf } from "../tools/status/status.ts";
 import { Monitor } from "../tools/remote/monitor.ts";
 import { UsageReader } from "../tools/remote/usage.ts";
 import { readableJson } from "../base/text/safe.ts";

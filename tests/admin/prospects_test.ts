@@ -6,7 +6,7 @@ import {
   notChecked,
   selfTestFindings,
   whyNoSuccession,
-} from "../../lib/server/admin/next_election.ts";
+} from "../../lib/tools/status/next_election.ts";
 import { obstacleOf } from "../../lib/server/admin/prospects.ts";
 import {
   failure,

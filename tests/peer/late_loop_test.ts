@@ -3,9 +3,9 @@
 
 import assert from "node:assert/strict";
 import { it } from "node:test";
-import { servingFacts } from "../../lib/server/admin/facts.ts";
+import { servingFacts } from "../../lib/tools/status/facts.ts";
 import { selfTestLine, selfTestReportIn } from "../../lib/server/admin/self_test_report.ts";
-import { statusOf } from "../../lib/server/admin/status.ts";
+import { statusOf } from "../../lib/tools/status/status.ts";
 import { LateLoop } from "../../lib/server/peer/operators/late_loop.ts";
 import { unknownMember } from "../../lib/tools/remote/probe.ts";
 import { Seeded } from "../support/generate.ts";

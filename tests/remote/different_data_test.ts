@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { it } from "node:test";
-import { healthOf } from "../../lib/server/admin/health.ts";
+import { healthOf } from "../../lib/tools/status/health.ts";
 import { Fault } from "../../lib/base/errors.ts";
 import { Monitor } from "../../lib/tools/remote/monitor.ts";
 import { findTarget } from "../../lib/tools/remote/target.ts";

@@ -5,7 +5,7 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { describe, it } from "node:test";
-import { servingFacts } from "../../lib/server/admin/facts.ts";
+import { servingFacts } from "../../lib/tools/status/facts.ts";
 import { metricText } from "../../lib/server/admin/metrics.ts";
 import { type Address, addressText } from "../../lib/base/address.ts";
 import { parse } from "../../lib/base/text/options.ts";

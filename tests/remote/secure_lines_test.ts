@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { it } from "node:test";
-import { statusOf } from "../../lib/server/admin/status.ts";
+import { statusOf } from "../../lib/tools/status/status.ts";
 import { HostClock } from "../../lib/host/clock.ts";
 import { HostRandom } from "../../lib/host/random.ts";
 import { Monitor } from "../../lib/tools/remote/monitor.ts";

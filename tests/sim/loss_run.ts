@@ -2,7 +2,7 @@
 // members are allowed to elect a leader.
 
 import assert from "node:assert/strict";
-import { statusOf } from "../../lib/server/admin/status.ts";
+import { statusOf } from "../../lib/tools/status/status.ts";
 import { Monitor, TESTS_MS } from "../../lib/tools/remote/monitor.ts";
 import { Trial } from "./verdict_run.ts";
 

@@ -2,7 +2,7 @@
 // open files and links alone, asks the code of `status --may-stop`, stops the member after a yes, and
 // requires a write. An ensemble without such faults must get a yes.
 
-import { healthOf, mayStop } from "../../lib/server/admin/health.ts";
+import { healthOf, mayStop } from "../../lib/tools/status/health.ts";
 import { Monitor, TESTS_MS } from "../../lib/tools/remote/monitor.ts";
 import { findTarget } from "../../lib/tools/remote/target.ts";
 import { CLIENT_PORT, ELECTION_PORT, QUORUM_PORT } from "../../lib/sim/cluster.ts";

@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import type { Status } from "../../lib/server/admin/status.ts";
+import type { Status } from "../../lib/tools/status/status.ts";
 import { loadConfig } from "../../lib/server/config/config.ts";
 import { Peer } from "../../lib/server/peer/peer.ts";
 import { hostPorts } from "../../lib/host/wiring/host_ports.ts";

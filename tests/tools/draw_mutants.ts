@@ -26,9 +26,8 @@ import { ProjectCopy, ROOT } from "./project_copy.ts";
 export const AREAS: readonly (readonly [sources: string[], tests: string[]])[] = [
   [["std/"], ["codec/"]],
   // The server
-  [["server/admin/health.ts"], ["sim/verdict", "cli/status"]],
   [["server/admin/self_test_report.ts"], ["peer/late_loop"]],
-  [["server/admin/silence.ts", "server/admin/unknowns.ts"], ["remote/silence_test"]],
+  [["server/admin/silence.ts", "tools/status/unknowns.ts"], ["remote/silence_test"]],
   [["server/admin/usage_page.ts"], ["cli/top"]],
   [["server/auth/"], ["requests/sasl"]],
   [["server/peer/unlisted_observer/"], ["peer/unlisted_observer", "sim/unlisted_observers"]],
@@ -84,7 +83,8 @@ export const AREAS: readonly (readonly [sources: string[], tests: string[]])[] =
     ["cli/step_down.ts", "tools/remote/step_down.ts", "tools/remote/admin_login.ts"],
     ["remote/step_down", "cli/step_down"],
   ],
-  [["tools/remote/tls_mismatch.ts"], ["admin/health", "remote/silence_test"]],
+  [["tools/status/"], ["admin/prospects", "sim/verdict", "cli/status"]],
+  [["tools/remote/tls_mismatch.ts"], ["status/health", "remote/silence_test"]],
   [["tools/remote/usage.ts", "tools/remote/session_rates.ts", "cli/top.ts"], ["cli/top"]],
   [["tools/undo/"], ["undo/", "cli/restore"]],
   [["tools/wireshark/"], ["cli/cli_test"]],

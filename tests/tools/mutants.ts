@@ -701,7 +701,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: "the verdict does not read the self-tests",
-    file: "server/admin/health.ts",
+    file: "tools/status/health.ts",
     changes: [["if (obstacle !== null) return no(", "if (false) return no("]],
     isVerdict: true,
   },

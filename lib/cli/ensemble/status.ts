@@ -3,7 +3,7 @@
 
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import type { Serving } from "../../server/admin/facts.ts";
+import type { Serving } from "../../tools/status/facts.ts";
 import { isSilent } from "../../server/admin/silence.ts";
 import { factsOf } from "../../tools/remote/facts.ts";
 import type { Paint, Palette } from "../../base/text/palette.ts";

@@ -1,6 +1,6 @@
 // The text of `zkpeer status`: the table of members, then the verdict with what to do.
 
-import type { MemberStatus, Status } from "../../server/admin/status.ts";
+import type { MemberStatus, Status } from "../../tools/status/status.ts";
 import { sizeText } from "../../base/text/amounts.ts";
 import type { Paint, Palette } from "../../base/text/palette.ts";
 import { fitted, readable, widthOf } from "../../base/text/safe.ts";

@@ -2,10 +2,10 @@
 
 import process from "node:process";
 import { setTimeout as wait } from "node:timers/promises";
-import { mayStop, type StopAnswer } from "../../server/admin/health.ts";
-import type { EnsembleView } from "../../server/admin/ensemble_view.ts";
-import { type Status, statusOf } from "../../server/admin/status.ts";
-import { skippedChecks, type Unknown } from "../../server/admin/unknowns.ts";
+import { mayStop, type StopAnswer } from "../../tools/status/health.ts";
+import type { EnsembleView } from "../../tools/status/ensemble_view.ts";
+import { type Status, statusOf } from "../../tools/status/status.ts";
+import { skippedChecks, type Unknown } from "../../tools/status/unknowns.ts";
 import type { Sid } from "../../base/ids.ts";
 import { Monitor, TESTS_MS } from "../../tools/remote/monitor.ts";
 import { readableJson } from "../../base/text/safe.ts";

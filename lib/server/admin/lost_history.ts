@@ -1,6 +1,6 @@
-// What a member says about its folders `lost-history-N`; losses.ts judges it. A zkpeer sends it with
-// its self-test report, as a line of text. The line has paths, because the command that restores
-// the data needs them.
+// What a member says about its folders `lost-history-N`; status/losses.ts judges it. A zkpeer sends
+// it with its self-test report, as a line of text. The line has paths, because the command that
+// restores the data needs them.
 
 import * as z from "zod/mini";
 import { readJson } from "../../base/text/json.ts";

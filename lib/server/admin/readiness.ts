@@ -1,5 +1,5 @@
 // Whether one server should get clients, and why. `/health/ready` and `zkpeer health` both ask here.
-// health.ts judges a whole ensemble.
+// status/health.ts judges a whole ensemble.
 
 import type { DiskObstacle } from "../../base/errors.ts";
 import { failureText, type SelfTestFailure } from "./self_test_report.ts";

@@ -2,8 +2,8 @@
 // share the answers about members, so more of them do not mean more work for the ensemble.
 
 import type { Millis } from "../../base/time.ts";
-import { nameOf } from "../../server/admin/ensemble_view.ts";
-import { type Status, statusOf } from "../../server/admin/status.ts";
+import { nameOf } from "../status/ensemble_view.ts";
+import { type Status, statusOf } from "../status/status.ts";
 import { isZkError } from "../../client/errors.ts";
 import type { UsageRefusal } from "../../server/peer/operators/admin.ts";
 import type { Monitor } from "../remote/monitor.ts";

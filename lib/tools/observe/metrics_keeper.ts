@@ -1,7 +1,7 @@
 // Keeps the metrics of the ensemble up to date, and asks its members for their zxids.
 
 import type { ProcessFamily } from "../../server/admin/prometheus.ts";
-import { lagOf } from "../../server/admin/ensemble_view.ts";
+import { lagOf } from "../status/ensemble_view.ts";
 import { addressText } from "../../base/address.ts";
 import type { Sid } from "../../base/ids.ts";
 import type { Membership } from "../../server/config/config.ts";

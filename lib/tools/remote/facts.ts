@@ -1,7 +1,7 @@
 // Reads the answers of Java 3.4 to 3.10 and of zkpeer, as text of a four-letter word or as a page of
 // the AdminServer.
 
-import { type MemberFacts, servingFacts } from "../../server/admin/facts.ts";
+import { type MemberFacts, servingFacts } from "../status/facts.ts";
 import { hex, parseId, type Zxid } from "../../base/ids.ts";
 import { fieldsOf, pageOf, partsOf } from "./page.ts";
 import type { Remote } from "./remote.ts";

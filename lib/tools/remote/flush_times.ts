@@ -2,8 +2,8 @@
 // new fault, and would report an old one for ever.
 
 import type { Millis } from "../../base/time.ts";
-import { gaugeOf, type Serving } from "../../server/admin/facts.ts";
-import { type Flushes, SLOW_FLUSH_MS } from "../../server/admin/ensemble_view.ts";
+import { gaugeOf, type Serving } from "../status/facts.ts";
+import { type Flushes, SLOW_FLUSH_MS } from "../status/ensemble_view.ts";
 
 const WINDOW_MS: Millis = 10_000;
 /** An average needs this many flushes or this much time, so that one hiccup is not an alarm. */

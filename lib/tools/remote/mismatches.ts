@@ -2,8 +2,8 @@
 // count their mismatches, and keep the count when its cause is gone. But a wrong tree misses every
 // digest. So where a sign of the past is in question, two new txns show whether a count still grows.
 
-import { haveSameDigest, mismatchesOf } from "../../server/admin/different_data.ts";
-import { gaugeOf } from "../../server/admin/facts.ts";
+import { haveSameDigest, mismatchesOf } from "../status/different_data.ts";
+import { gaugeOf } from "../status/facts.ts";
 import {
   lacksDigests,
   lagOf,
@@ -11,7 +11,7 @@ import {
   type SeenMember,
   type ServingMember,
   withRole,
-} from "../../server/admin/ensemble_view.ts";
+} from "../status/ensemble_view.ts";
 import { epochOf, type Zxid } from "../../base/ids.ts";
 import { selfTestReportOf } from "./self_test_reports.ts";
 import type { Probe } from "./probe.ts";

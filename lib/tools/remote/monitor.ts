@@ -9,7 +9,7 @@ import {
   leaderOf,
   type SeenMember,
   withRole,
-} from "../../server/admin/ensemble_view.ts";
+} from "../status/ensemble_view.ts";
 import { isSilent } from "../../server/admin/silence.ts";
 import { addressText, isAnyHost } from "../../base/address.ts";
 import type { Millis } from "../../base/time.ts";

@@ -2,7 +2,7 @@
 // servers: whether they accept a connection, and when their certificates end. Each check costs lines
 // in the member's log, so only the question whether a member may stop makes it.
 
-import { addressesText, differencesIn } from "../../server/admin/addresses.ts";
+import { addressesText, differencesIn } from "../status/addresses.ts";
 import { certificateFailure, type SelfTestFailure } from "../../server/admin/self_test_report.ts";
 import {
   active,
@@ -11,7 +11,7 @@ import {
   type SeenFailure,
   type SeenMember,
   testersOf,
-} from "../../server/admin/ensemble_view.ts";
+} from "../status/ensemble_view.ts";
 import { type Address, isAnyHost } from "../../base/address.ts";
 import { Fault, plainReason } from "../../base/errors.ts";
 import type { Millis } from "../../base/time.ts";

@@ -1,9 +1,9 @@
 // Asks one address for all that it allows, again and again. It remembers what a single answer cannot
 // tell: who served there, which words are refused, and how the disk did before.
 
-import { gaugeOf, type MemberFacts, type Serving } from "../../server/admin/facts.ts";
+import { gaugeOf, type MemberFacts, type Serving } from "../status/facts.ts";
 import type { SelfTestFailure } from "../../server/admin/self_test_report.ts";
-import { lacksDigests, LAG_MS, lagOf, type SeenMember } from "../../server/admin/ensemble_view.ts";
+import { lacksDigests, LAG_MS, lagOf, type SeenMember } from "../status/ensemble_view.ts";
 import type { Silence } from "../../server/admin/silence.ts";
 import { addressText } from "../../base/address.ts";
 import type { Sid, Zxid } from "../../base/ids.ts";

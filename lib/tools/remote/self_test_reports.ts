@@ -5,7 +5,7 @@ import { lostHistoriesIn } from "../../server/admin/lost_history.ts";
 import { type SelfTestReport, selfTestReportIn } from "../../server/admin/self_test_report.ts";
 import { selfTestRequest } from "../../server/admin/self_test_request.ts";
 import { processReportIn } from "../../server/admin/process_report.ts";
-import { active, doubtsOf, type SeenMember } from "../../server/admin/ensemble_view.ts";
+import { active, doubtsOf, type SeenMember } from "../status/ensemble_view.ts";
 import { treeReportIn } from "../../server/admin/tree_report.ts";
 import type { Probe } from "./probe.ts";
 import { pause, type Remote } from "./remote.ts";

@@ -4,14 +4,14 @@
 // Java reads its zxid and its count at different moments, and changes a tree before it moves the zxid.
 // So one equal sample settles a pair, but a difference counts only if it stays the same.
 
-import { haveSameDigest } from "../../server/admin/different_data.ts";
+import { haveSameDigest } from "../status/different_data.ts";
 import {
   active,
   leaderOf,
   linksOfLeader,
   type SeenMember,
   type ServingMember,
-} from "../../server/admin/ensemble_view.ts";
+} from "../status/ensemble_view.ts";
 import type { TreeReport } from "../../server/admin/tree_report.ts";
 import { counterOf, maxOf } from "../../base/ids.ts";
 import type { Millis } from "../../base/time.ts";

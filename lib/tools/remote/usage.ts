@@ -1,11 +1,11 @@
 // Asks all members who does what. A zkpeer gives its account on the page `usage`, which is guarded
 // (admin/page_auth.ts). Any other member is asked for `cons` and `wchs`.
 
-import { gaugeOf } from "../../server/admin/facts.ts";
+import { gaugeOf } from "../status/facts.ts";
 import { adminPortIn } from "../../server/admin/self_test_report.ts";
 import { selfTestRequest } from "../../server/admin/self_test_request.ts";
-import { linksOfLeader, type SeenMember, withRole } from "../../server/admin/ensemble_view.ts";
-import type { Status } from "../../server/admin/status.ts";
+import { linksOfLeader, type SeenMember, withRole } from "../status/ensemble_view.ts";
+import type { Status } from "../status/status.ts";
 import { readUsagePage } from "../../server/admin/usage_page.ts";
 import { type Address, addressText, parseAddress } from "../../base/address.ts";
 import type { Millis } from "../../base/time.ts";

@@ -1,6 +1,6 @@
 // What the page of the console asks its server, and what it gets. Ids are hexadecimal strings.
 
-import type { Status } from "../../server/admin/status.ts";
+import type { Status } from "../status/status.ts";
 import type { Table } from "../../server/usage/table.ts";
 
 export interface ConsoleData {

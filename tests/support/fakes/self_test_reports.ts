@@ -1,6 +1,6 @@
 // Results of self-tests, and members that report them.
 
-import { servingFacts } from "../../../lib/server/admin/facts.ts";
+import { servingFacts } from "../../../lib/tools/status/facts.ts";
 import { unknownMember } from "../../../lib/tools/remote/probe.ts";
 
 const WAYS = { election: "election-port-unreachable", quorum: "quorum-port-unreachable" };

@@ -4,8 +4,8 @@
 import assert from "node:assert/strict";
 import process from "node:process";
 import { it } from "node:test";
-import { mayStop } from "../../../lib/server/admin/health.ts";
-import { statusOf } from "../../../lib/server/admin/status.ts";
+import { mayStop } from "../../../lib/tools/status/health.ts";
+import { statusOf } from "../../../lib/tools/status/status.ts";
 import { DATA_LOST, DATA_MAY_BE_LOST } from "../../../lib/server/peer/loss_watch.ts";
 import { Monitor, TESTS_MS } from "../../../lib/tools/remote/monitor.ts";
 import { SimDisk } from "../../../lib/sim/disk.ts";

@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { statusOf } from "../../../lib/server/admin/status.ts";
+import { statusOf } from "../../../lib/tools/status/status.ts";
 import { Monitor, TESTS_MS } from "../../../lib/tools/remote/monitor.ts";
 import { Trial } from "../../sim/verdict_run.ts";
 

@@ -1,7 +1,7 @@
 // The live charts, with a line for each member. Rates and latencies are differences between two looks.
 
 import type UPlot from "uplot";
-import type { MemberStatus, Status } from "../../../../server/admin/status.ts";
+import type { MemberStatus, Status } from "../../../status/status.ts";
 import { epochOf } from "../../../../base/ids.ts";
 import { byId, canvasColour, tag } from "../dom.ts";
 import { labelOf } from "./ensemble.ts";

@@ -1,6 +1,6 @@
 // Shows the verdict, and draws the members: the leader above, with a line to each of its learners.
 
-import type { MemberStatus, Status } from "../../../../server/admin/status.ts";
+import type { MemberStatus, Status } from "../../../status/status.ts";
 import { sizeText } from "../../../../base/text/amounts.ts";
 import { byId, colour, tag } from "../dom.ts";
 import { facts } from "./parts.ts";

@@ -15,7 +15,7 @@ import {
   testersOf,
   withRole,
 } from "./ensemble_view.ts";
-import { adviceFor } from "./silence.ts";
+import { adviceFor } from "../../server/admin/silence.ts";
 
 export interface Unknown {
   readonly what: string;

@@ -2,8 +2,8 @@
 // Null always means "unknown".
 
 import type { Zxid } from "../../base/ids.ts";
-import type { ServingView } from "./four_letter.ts";
-import type { Silence } from "./silence.ts";
+import type { ServingView } from "../../server/admin/four_letter.ts";
+import type { Silence } from "../../server/admin/silence.ts";
 
 export type MemberFacts = Serving | Silence;
 

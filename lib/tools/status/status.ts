@@ -7,7 +7,7 @@ import { type Finding, healthOf, type Verdict } from "./health.ts";
 import { recentPauses } from "./lateness.ts";
 import { doubtedLosses, type Note, possibleLosses } from "./losses.ts";
 import { type EnsembleView, lagOf, leaderOf } from "./ensemble_view.ts";
-import { isShutOut, isSilent, type Silence } from "./silence.ts";
+import { isShutOut, isSilent, type Silence } from "../../server/admin/silence.ts";
 import type { Unknown } from "./unknowns.ts";
 
 export interface Status {

@@ -2,7 +2,7 @@
 // the result travels in the server's self-test report.
 
 import type { Note } from "./losses.ts";
-import { LATENESS_ADVICE } from "./self_test_report.ts";
+import { LATENESS_ADVICE } from "../../server/admin/self_test_report.ts";
 import { type EnsembleView, nameOf, type SeenMember } from "./ensemble_view.ts";
 
 interface Late {

@@ -3,11 +3,11 @@
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { servingFacts } from "../../lib/server/admin/facts.ts";
-import { healthOf, mayStop } from "../../lib/server/admin/health.ts";
-import { lagOf } from "../../lib/server/admin/ensemble_view.ts";
-import { statusOf } from "../../lib/server/admin/status.ts";
-import { skippedChecks } from "../../lib/server/admin/unknowns.ts";
+import { servingFacts } from "../../lib/tools/status/facts.ts";
+import { healthOf, mayStop } from "../../lib/tools/status/health.ts";
+import { lagOf } from "../../lib/tools/status/ensemble_view.ts";
+import { statusOf } from "../../lib/tools/status/status.ts";
+import { skippedChecks } from "../../lib/tools/status/unknowns.ts";
 import { parseMembership } from "../../lib/server/config/dynamic_config.ts";
 import { FlushTimes } from "../../lib/tools/remote/flush_times.ts";
 import { votersText } from "../../lib/tools/remote/identity.ts";

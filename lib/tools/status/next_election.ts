@@ -10,8 +10,8 @@ import {
   isGrave,
   type SelfTestCode,
   type SelfTestFailure,
-} from "./self_test_report.ts";
-import { obstacleOf } from "./prospects.ts";
+} from "../../server/admin/self_test_report.ts";
+import { obstacleOf } from "../../server/admin/prospects.ts";
 import {
   active,
   doubtsOf,

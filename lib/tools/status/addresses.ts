@@ -4,7 +4,7 @@
 import { bracketed, isAnyHost } from "../../base/address.ts";
 import type { Sid } from "../../base/ids.ts";
 import type { Note } from "./losses.ts";
-import { isBetween } from "./self_test_report.ts";
+import { isBetween } from "../../server/admin/self_test_report.ts";
 import {
   type EnsembleView,
   type Line,

@@ -10,12 +10,12 @@ import {
   withoutFailuresOf,
 } from "./addresses.ts";
 import { differingMembers } from "./different_data.ts";
-import { emptyStartText } from "./empty_member.ts";
+import { emptyStartText } from "../../server/admin/empty_member.ts";
 import { gaugeOf } from "./facts.ts";
 import { lateMembers } from "./lateness.ts";
 import { provenLosses } from "./losses.ts";
 import { notChecked, selfTestFindings, whyNoSuccession } from "./next_election.ts";
-import { isGrave, type SelfTestCode } from "./self_test_report.ts";
+import { isGrave, type SelfTestCode } from "../../server/admin/self_test_report.ts";
 import {
   active,
   type EnsembleView,
@@ -31,7 +31,13 @@ import {
   SLOW_FLUSH_MS,
   withRole,
 } from "./ensemble_view.ts";
-import { adviceFor, isShutOut, isSilent, type Silence, TOO_SLOW } from "./silence.ts";
+import {
+  adviceFor,
+  isShutOut,
+  isSilent,
+  type Silence,
+  TOO_SLOW,
+} from "../../server/admin/silence.ts";
 import { type Unknown, unknowns } from "./unknowns.ts";
 import { wrongIds } from "./wrong_ids.ts";
 

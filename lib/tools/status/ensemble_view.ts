@@ -2,11 +2,11 @@
 
 import { counterOf, epochOf, type Sid, type Zxid } from "../../base/ids.ts";
 import { gaugeOf, type MemberFacts, type Serving } from "./facts.ts";
-import type { LostHistoryReport } from "./lost_history.ts";
-import type { SelfTestFailure, SelfTestReport } from "./self_test_report.ts";
-import type { ProcessReport } from "./process_report.ts";
-import type { Silence } from "./silence.ts";
-import type { TreeReport } from "./tree_report.ts";
+import type { LostHistoryReport } from "../../server/admin/lost_history.ts";
+import type { SelfTestFailure, SelfTestReport } from "../../server/admin/self_test_report.ts";
+import type { ProcessReport } from "../../server/admin/process_report.ts";
+import type { Silence } from "../../server/admin/silence.ts";
+import type { TreeReport } from "../../server/admin/tree_report.ts";
 
 export interface EnsembleView {
   readonly members: readonly SeenMember[];

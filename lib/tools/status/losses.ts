@@ -1,8 +1,12 @@
 // Judges the losses that members tell of. A proven one is a finding. Any other is a note, which
 // changes no verdict: a member with the right tree also keeps one when a wrong leader stops.
 
-import { emptyStartText } from "./empty_member.ts";
-import { foldersOf, type LostHistoryReport, restoreCommand } from "./lost_history.ts";
+import { emptyStartText } from "../../server/admin/empty_member.ts";
+import {
+  foldersOf,
+  type LostHistoryReport,
+  restoreCommand,
+} from "../../server/admin/lost_history.ts";
 import { active, type EnsembleView, nameOf, type SeenMember } from "./ensemble_view.ts";
 
 /** Something to know that is no fault. */
