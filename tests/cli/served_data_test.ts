@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { it } from "node:test";
-import { hasLess } from "../../lib/host/wiring/served_data.ts";
+import { hasLess } from "../../lib/host/wiring/dry_run/served_data.ts";
 
 const E1 = 1n << 32n;
 const E2 = 2n << 32n;

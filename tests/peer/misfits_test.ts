@@ -6,7 +6,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, it } from "node:test";
 import { connect, startServer } from "../../mod.ts";
-import { rehearse } from "../../lib/host/wiring/rehearsal.ts";
+import { rehearse } from "../../lib/host/wiring/dry_run/rehearsal.ts";
 import { defaultConfig } from "../support/default_config.ts";
 
 const place = mkdtempSync(join(tmpdir(), "zkpeer-misfits-"));

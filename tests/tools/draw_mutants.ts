@@ -128,7 +128,7 @@ export const AREAS: readonly (readonly [sources: string[], tests: string[]])[] =
   ],
   [["host/launch/members.ts"], ["testbed/taken_ports", "launch/", "cli/ensemble"]],
   [
-    ["host/wiring/rehearsal.ts", "host/disk/untouched_disk.ts"],
+    ["host/wiring/dry_run/rehearsal.ts", "host/disk/untouched_disk.ts"],
     ["host/untouched_disk", "peer/misfits", "cli/dry_run_outcomes"],
   ],
   [
@@ -136,7 +136,7 @@ export const AREAS: readonly (readonly [sources: string[], tests: string[]])[] =
       ...["dry_run", "java_defaults", "port_changes", "unknown_keys", "losses"]
         .map((name) => `cli/serve/${name}.ts`),
       "server/config/security_names.ts",
-      "host/wiring/running_server.ts",
+      "host/wiring/dry_run/running_server.ts",
     ],
     ["cli/running_server", "cli/dry_run_test", "cli/losses_test", "cli/dry_run_outcomes"],
   ],

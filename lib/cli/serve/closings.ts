@@ -13,7 +13,7 @@ import { askAdmin } from "../../tools/remote/words.ts";
 import { ROOT } from "../../server/tree/nodes.ts";
 import type { Tree } from "../../server/tree/tree.ts";
 import { hostRemote } from "../../host/wiring/connect.ts";
-import type { Running } from "../../host/wiring/running_server.ts";
+import type { Running } from "../../host/wiring/dry_run/running_server.ts";
 
 type Closing = readonly [what: string, why: string];
 

@@ -1,5 +1,5 @@
 // `zkpeer serve --dry-run`: rehearses a start beside the server that it will replace, and prints
-// the result, with the worst line first. wiring/rehearsal.ts runs the start.
+// the result, with the worst line first. wiring/dry_run/rehearsal.ts runs the start.
 
 import { ExitCode } from "../../base/errors.ts";
 import { hex } from "../../base/ids.ts";
@@ -12,16 +12,16 @@ import { wholePath } from "../../host/system/whole_path.ts";
 import { numberText, sizeText } from "../../base/text/amounts.ts";
 import { readable } from "../../base/text/safe.ts";
 import { columns } from "../../base/text/table.ts";
-import { growthComplaints } from "../../host/wiring/growth_check.ts";
-import { nameFindings } from "../../host/wiring/name_check.ts";
-import { type Loaded, rehearse } from "../../host/wiring/rehearsal.ts";
+import { growthComplaints } from "../../host/wiring/dry_run/growth_check.ts";
+import { nameFindings } from "../../host/wiring/dry_run/name_check.ts";
+import { type Loaded, rehearse } from "../../host/wiring/dry_run/rehearsal.ts";
 import {
   listenersBeside,
   removedLogComplaints,
   type Running,
   runningOn,
-} from "../../host/wiring/running_server.ts";
-import { isEpochStart, type Served, servedAt } from "../../host/wiring/served_data.ts";
+} from "../../host/wiring/dry_run/running_server.ts";
+import { isEpochStart, type Served, servedAt } from "../../host/wiring/dry_run/served_data.ts";
 import { isDoubt } from "../../host/wiring/start_check.ts";
 import { printComplaints } from "../frame/config_files.ts";
 import type { CliIo } from "../frame/io.ts";

@@ -8,7 +8,7 @@ import * as fs from "node:fs";
 import { createServer } from "node:net";
 import process from "node:process";
 import { after, before, describe, it } from "node:test";
-import { rehearse } from "../../../lib/host/wiring/rehearsal.ts";
+import { rehearse } from "../../../lib/host/wiring/dry_run/rehearsal.ts";
 import { stateOf } from "../../support/data/rehearsals.ts";
 import { defaultConfig } from "../../support/default_config.ts";
 import { freePorts } from "../../support/servers/java.ts";

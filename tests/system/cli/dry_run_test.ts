@@ -13,8 +13,8 @@ import { changedDefaults, isNewerThanKnown } from "../../../lib/cli/serve/java_d
 import { loadConfig } from "../../../lib/server/config/config.ts";
 import { KEYS } from "../../../lib/server/config/keys_access.ts";
 import { isSecurity, mayConcernSecurity } from "../../../lib/server/config/security_names.ts";
-import { rehearse as rehearseStart } from "../../../lib/host/wiring/rehearsal.ts";
-import { servedAt } from "../../../lib/host/wiring/served_data.ts";
+import { rehearse as rehearseStart } from "../../../lib/host/wiring/dry_run/rehearsal.ts";
+import { servedAt } from "../../../lib/host/wiring/dry_run/served_data.ts";
 import { digestAcl } from "../../../mod.ts";
 import { defaultConfig } from "../../support/default_config.ts";
 import { fakeIo, runHere } from "../../support/fakes/io.ts";

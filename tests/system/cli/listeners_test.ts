@@ -10,7 +10,7 @@ import { describe, it } from "node:test";
 import { COMMANDS } from "../../../lib/cli/main.ts";
 import { listeners } from "../../../lib/host/net/listeners.ts";
 import { startChild } from "../../../lib/host/launch/child.ts";
-import { listenersBeside } from "../../../lib/host/wiring/running_server.ts";
+import { listenersBeside } from "../../../lib/host/wiring/dry_run/running_server.ts";
 import { startEnsemble } from "../../../mod.ts";
 import { freePorts } from "../../support/servers/java.ts";
 import { listOf } from "../../support/servers/observer.ts";

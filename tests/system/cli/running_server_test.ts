@@ -8,7 +8,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import process from "node:process";
 import { it } from "node:test";
-import { runningOn } from "../../../lib/host/wiring/running_server.ts";
+import { runningOn } from "../../../lib/host/wiring/dry_run/running_server.ts";
 
 const JAR = "zookeeper-3.8.4.jar";
 const skip = process.platform !== "linux" && "it needs /proc";

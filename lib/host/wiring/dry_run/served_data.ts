@@ -4,14 +4,14 @@
 // A zxid decides where it can. At the start of an epoch it says nothing about the last txn, and it
 // does not show a missing log between two epochs. The number of znodes and the digest do.
 
-import { type TreeReport, treeReportIn } from "../../server/admin/tree_report.ts";
-import { Fault } from "../../base/errors.ts";
-import { counterOf, hex } from "../../base/ids.ts";
-import type { Config, HostPort } from "../../server/config/config.ts";
-import { readFacts } from "../../tools/remote/facts.ts";
-import { selfTestRequest } from "../../server/admin/self_test_request.ts";
-import { numberText } from "../../base/text/amounts.ts";
-import type { Tree } from "../../server/tree/tree.ts";
+import { type TreeReport, treeReportIn } from "../../../server/admin/tree_report.ts";
+import { Fault } from "../../../base/errors.ts";
+import { counterOf, hex } from "../../../base/ids.ts";
+import type { Config, HostPort } from "../../../server/config/config.ts";
+import { readFacts } from "../../../tools/remote/facts.ts";
+import { selfTestRequest } from "../../../server/admin/self_test_request.ts";
+import { numberText } from "../../../base/text/amounts.ts";
+import type { Tree } from "../../../server/tree/tree.ts";
 import { srvrAt } from "./running_server.ts";
 
 export type Served = Omit<TreeReport, "fitsLeader">;

@@ -5,37 +5,37 @@
 
 import { isIP } from "node:net";
 import type { TLSSocket } from "node:tls";
-import { isAnyHost } from "../../base/address.ts";
-import { ExitCode, Fault } from "../../base/errors.ts";
-import type { Sid } from "../../base/ids.ts";
-import type { Millis } from "../../base/time.ts";
-import type { Complaint, Config, Member } from "../../server/config/config.ts";
-import { HostClock } from "../clock.ts";
-import { HostNetwork } from "../net/network.ts";
-import { nameOf } from "../net/reverse_names.ts";
-import { plainHost } from "../net/socket_link.ts";
-import { HostRandom } from "../random.ts";
-import type { SocketSecurity } from "../tls/security.ts";
-import { MemberSasl } from "../../server/peer/links/member_sasl.ts";
+import { isAnyHost } from "../../../base/address.ts";
+import { ExitCode, Fault } from "../../../base/errors.ts";
+import type { Sid } from "../../../base/ids.ts";
+import type { Millis } from "../../../base/time.ts";
+import type { Complaint, Config, Member } from "../../../server/config/config.ts";
+import { HostClock } from "../../clock.ts";
+import { HostNetwork } from "../../net/network.ts";
+import { nameOf } from "../../net/reverse_names.ts";
+import { plainHost } from "../../net/socket_link.ts";
+import { HostRandom } from "../../random.ts";
+import type { SocketSecurity } from "../../tls/security.ts";
+import { MemberSasl } from "../../../server/peer/links/member_sasl.ts";
 import {
   type ConnectionTestResult,
   testAnyAddress,
   testElectionPort,
-} from "../../server/peer/self_test/test_connection.ts";
-import { electionAddresses, memberSaslOptions } from "../../server/peer/settings.ts";
-import { pageOf, partsOf } from "../../tools/remote/page.ts";
-import { getPage } from "../../tools/remote/words.ts";
-import { type Certificate, parseCertificate, type Side } from "../../server/tls/certificate.ts";
-import { hostsOf, namesHost } from "../../server/tls/host_names.ts";
+} from "../../../server/peer/self_test/test_connection.ts";
+import { electionAddresses, memberSaslOptions } from "../../../server/peer/settings.ts";
+import { pageOf, partsOf } from "../../../tools/remote/page.ts";
+import { getPage } from "../../../tools/remote/words.ts";
+import { type Certificate, parseCertificate, type Side } from "../../../server/tls/certificate.ts";
+import { hostsOf, namesHost } from "../../../server/tls/host_names.ts";
 import {
   ALLOWED_KEY,
   howToAdmit,
   listedHosts,
   type MemberNames,
-} from "../../server/tls/member_names.ts";
-import { hostRemote } from "./connect.ts";
-import { kerberosOf } from "./kerberos.ts";
-import { membersUseTls, namedSides, NAMES_KEY, serverSecurity } from "./tls_settings.ts";
+} from "../../../server/tls/member_names.ts";
+import { hostRemote } from "../connect.ts";
+import { kerberosOf } from "../kerberos.ts";
+import { membersUseTls, namedSides, NAMES_KEY, serverSecurity } from "../tls_settings.ts";
 
 /** A busy member may need seconds for a handshake. */
 const ANSWER_MS: Millis = 10_000;

@@ -2,18 +2,18 @@
 // New members without its data can elect a leader before it votes, if they are Java servers or have
 // `db.autocreate=true`. Their empty history then replaces its own (peer/loss_watch.ts).
 
-import type { Address } from "../../base/address.ts";
-import { ExitCode } from "../../base/errors.ts";
-import { epochOf, hex } from "../../base/ids.ts";
-import type { Complaint, Config } from "../../server/config/config.ts";
-import { HostDisk } from "../disk/disk.ts";
-import { listeners, socketsIn } from "../net/listeners.ts";
-import { electorateOf } from "../../server/peer/settings.ts";
-import { versionDirs } from "../../server/store/data_dirs.ts";
-import { readEpoch } from "../../server/store/epochs.ts";
-import { join } from "../../server/store/names.ts";
-import { znodesText } from "../../base/text/amounts.ts";
-import type { Tree } from "../../server/tree/tree.ts";
+import type { Address } from "../../../base/address.ts";
+import { ExitCode } from "../../../base/errors.ts";
+import { epochOf, hex } from "../../../base/ids.ts";
+import type { Complaint, Config } from "../../../server/config/config.ts";
+import { HostDisk } from "../../disk/disk.ts";
+import { listeners, socketsIn } from "../../net/listeners.ts";
+import { electorateOf } from "../../../server/peer/settings.ts";
+import { versionDirs } from "../../../server/store/data_dirs.ts";
+import { readEpoch } from "../../../server/store/epochs.ts";
+import { join } from "../../../server/store/names.ts";
+import { znodesText } from "../../../base/text/amounts.ts";
+import type { Tree } from "../../../server/tree/tree.ts";
 import { srvrAt } from "./running_server.ts";
 
 /** `tree`: what the start would load. */

@@ -2,18 +2,18 @@
 // and its sockets. It will stop before the real start.
 
 import { basename } from "node:path";
-import { ExitCode, Fault } from "../../base/errors.ts";
-import type { Complaint, Config, HostPort } from "../../server/config/config.ts";
-import { HostClock } from "../clock.ts";
-import { lockHolder } from "../disk/folder_lock.ts";
-import type { IpFlags } from "../net/address_order.ts";
-import { type Listener, listeners, ownAddress } from "../net/listeners.ts";
-import { HostNetwork } from "../net/network.ts";
-import { openFilesOf, wordsOf } from "../system/processes.ts";
-import { ANSWER_MS, exchange } from "../../tools/remote/words.ts";
-import { versionDirs } from "../../server/store/data_dirs.ts";
-import { inUseAt } from "./folder_user.ts";
-import { javaServerOn } from "./java_servers.ts";
+import { ExitCode, Fault } from "../../../base/errors.ts";
+import type { Complaint, Config, HostPort } from "../../../server/config/config.ts";
+import { HostClock } from "../../clock.ts";
+import { lockHolder } from "../../disk/folder_lock.ts";
+import type { IpFlags } from "../../net/address_order.ts";
+import { type Listener, listeners, ownAddress } from "../../net/listeners.ts";
+import { HostNetwork } from "../../net/network.ts";
+import { openFilesOf, wordsOf } from "../../system/processes.ts";
+import { ANSWER_MS, exchange } from "../../../tools/remote/words.ts";
+import { versionDirs } from "../../../server/store/data_dirs.ts";
+import { inUseAt } from "../folder_user.ts";
+import { javaServerOn } from "../java_servers.ts";
 
 export interface Running {
   readonly name: string;
