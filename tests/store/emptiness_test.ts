@@ -1,5 +1,5 @@
 // When a member counts as empty, and Java's file `initialize` (quorum.md 9.5). What an empty member
-// does in an ensemble is in peer/empty_voter_test.ts.
+// does in an ensemble is in system/peer/empty_voter_test.ts.
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";

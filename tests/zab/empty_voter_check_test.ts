@@ -1,5 +1,5 @@
 // What a voter without data concludes from each kind of vote (quorum.md 9.5). Whole ensembles are in
-// peer/empty_voter_test.ts.
+// system/peer/empty_voter_test.ts.
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";

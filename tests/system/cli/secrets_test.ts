@@ -1,5 +1,5 @@
 // The commands that print saved or observed transactions hide the hashes of passwords in each of
-// their formats. tests/capture/secrets_test.ts has `decode`, whose outputs `tap` shares.
+// their formats. tests/system/capture/secrets_test.ts has `decode`, whose outputs `tap` shares.
 
 import assert from "node:assert/strict";
 import { mkdtempSync, readdirSync, rmSync } from "node:fs";

@@ -4,8 +4,8 @@
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { Fault } from "../../lib/base/errors.ts";
-import { Fuzzer, FuzzFailure } from "../support/captures/fuzzer.ts";
+import { Fault } from "../../../lib/base/errors.ts";
+import { Fuzzer, FuzzFailure } from "../../support/captures/fuzzer.ts";
 
 const INPUTS = 1500;
 

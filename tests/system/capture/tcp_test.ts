@@ -3,12 +3,12 @@
 import { describe, it } from "node:test";
 import assert from "node:assert/strict";
 import { gzipSync } from "node:zlib";
-import { linkEndOf } from "../../lib/tools/capture/incidents/findings/link_end.ts";
-import { IpReader } from "../../lib/tools/capture/packets/ip.ts";
-import { CaptureReader, gunzip, isGzip } from "../../lib/tools/capture/packets/pcap.ts";
-import { type LossReason, TCP_LIMITS, TcpReader } from "../../lib/tools/capture/packets/tcp.ts";
-import type { Flow } from "../../lib/tools/capture/packets/flows.ts";
-import type { Side } from "../../lib/tools/capture/packets/piece.ts";
+import { linkEndOf } from "../../../lib/tools/capture/incidents/findings/link_end.ts";
+import { IpReader } from "../../../lib/tools/capture/packets/ip.ts";
+import { CaptureReader, gunzip, isGzip } from "../../../lib/tools/capture/packets/pcap.ts";
+import { type LossReason, TCP_LIMITS, TcpReader } from "../../../lib/tools/capture/packets/tcp.ts";
+import type { Flow } from "../../../lib/tools/capture/packets/flows.ts";
+import type { Side } from "../../../lib/tools/capture/packets/piece.ts";
 import {
   b16,
   b32,
@@ -25,7 +25,7 @@ import {
   put,
   seeded,
   TCP_FLAGS,
-} from "./capture_build.ts";
+} from "../../capture/capture_build.ts";
 
 interface Piece {
   bytes: Uint8Array | null;

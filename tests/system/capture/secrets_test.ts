@@ -7,15 +7,15 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, describe, it } from "node:test";
-import { spansOf } from "../../lib/tools/capture/output/fields.ts";
-import { FORMATS } from "../../lib/tools/capture/output/formats.ts";
-import { hideSecrets } from "../../lib/tools/capture/output/secrets.ts";
-import { loginOf } from "../../lib/tools/capture/protocols/client_messages.ts";
-import { OpCode } from "../../lib/codec/txn/opcodes.ts";
-import { captureBytes } from "../support/captures/recorded.ts";
-import { runHere } from "../support/fakes/io.ts";
-import { b32, Conversation, pcapFile, put } from "./capture_build.ts";
-import { decodeAll } from "./capture_damage.ts";
+import { spansOf } from "../../../lib/tools/capture/output/fields.ts";
+import { FORMATS } from "../../../lib/tools/capture/output/formats.ts";
+import { hideSecrets } from "../../../lib/tools/capture/output/secrets.ts";
+import { loginOf } from "../../../lib/tools/capture/protocols/client_messages.ts";
+import { OpCode } from "../../../lib/codec/txn/opcodes.ts";
+import { captureBytes } from "../../support/captures/recorded.ts";
+import { runHere } from "../../support/fakes/io.ts";
+import { b32, Conversation, pcapFile, put } from "../../capture/capture_build.ts";
+import { decodeAll } from "../../capture/capture_damage.ts";
 
 /** No other byte of these messages is a tilde. */
 const SECRET = "~".repeat(16);

@@ -3,8 +3,8 @@
 
 import assert from "node:assert/strict";
 import { it } from "node:test";
-import { ELECTION_PORT, QUORUM_PORT } from "../../lib/sim/cluster.ts";
-import { Trial } from "./verdict_run.ts";
+import { ELECTION_PORT, QUORUM_PORT } from "../../../lib/sim/cluster.ts";
+import { Trial } from "../../sim/verdict_run.ts";
 
 /** Starts the members one after the other, with the ids in `ids`. Returns the warnings of each. */
 async function start(sim, ids = []) {

@@ -10,16 +10,16 @@ import { join } from "node:path";
 import process from "node:process";
 import { describe, it } from "node:test";
 import { fileURLToPath } from "node:url";
-import { runScript, type ScriptResult } from "../../lib/sim/script.ts";
+import { runScript, type ScriptResult } from "../../../lib/sim/script.ts";
 import { ROWS } from "./sim_zab_bugs.ts";
 
-const TESTS = fileURLToPath(new URL("../", import.meta.url));
+const TESTS = fileURLToPath(new URL("../../", import.meta.url));
 const SCRIPTS = join(TESTS, "..", "fixtures", "scripts");
 const TABLE = join(TESTS, "ZAB_BUGS.md");
 
 const HEAD = `# Faults that ZooKeeper once had
 
-Written by \`UPDATE=1 npx tsx --test tests/sim/zab_bugs_test.ts\` from tests/sim/sim_zab_bugs.ts.
+Written by \`UPDATE=1 npx tsx --test tests/system/sim/zab_bugs_test.ts\` from tests/system/sim/sim_zab_bugs.ts.
 A scenario is a file of fixtures/scripts: it makes the situation happen in the simulator, with all checks
 looking on. Tests are named by file and title.
 

@@ -5,7 +5,7 @@ import { describe, it } from "node:test";
 import assert from "node:assert/strict";
 import { Duplex } from "node:stream";
 import { connect } from "node:tls";
-import type { Message, TlsIncident } from "../../lib/tools/capture/message.ts";
+import type { Message, TlsIncident } from "../../../lib/tools/capture/message.ts";
 import {
   b16,
   b32,
@@ -16,8 +16,8 @@ import {
   put,
   seeded,
   WELCOME,
-} from "./capture_build.ts";
-import { decodeAll } from "./capture_damage.ts";
+} from "../../capture/capture_build.ts";
+import { decodeAll } from "../../capture/capture_damage.ts";
 
 const say = (words: string): Uint8Array => new TextEncoder().encode(words);
 type Random = (n: number) => number;

@@ -7,13 +7,13 @@ import { basename, dirname, join } from "node:path";
 import process from "node:process";
 import { after, describe, it } from "node:test";
 import { fileURLToPath } from "node:url";
-import { runHere } from "../../support/fakes/io.ts";
-import { LAST_RELEASE } from "../../support/last_release.ts";
-import { lacking } from "../../support/programs.ts";
-import { check, STAGES } from "./check.ts";
-import { commitOf, ExitCode, Refusal, run } from "./checkout.ts";
+import { runHere } from "../../../support/fakes/io.ts";
+import { LAST_RELEASE } from "../../../support/last_release.ts";
+import { lacking } from "../../../support/programs.ts";
+import { check, STAGES } from "../../../tools/release/check.ts";
+import { commitOf, ExitCode, Refusal, run } from "../../../tools/release/checkout.ts";
 
-const ROOT = fileURLToPath(new URL("../../..", import.meta.url));
+const ROOT = fileURLToPath(new URL("../../../..", import.meta.url));
 const GIT = "git -c user.name=a -c user.email=a@b -c commit.gpgsign=false";
 const PASS = "echo 2 passed, 0 failed, 0 skipped";
 

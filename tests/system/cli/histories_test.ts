@@ -5,16 +5,16 @@ import * as fs from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { it } from "node:test";
-import { adler32 } from "../../lib/base/adler32.ts";
-import { historyFolder } from "../../lib/tools/backup/histories.ts";
-import { recordLoss } from "../../lib/tools/backup/losses.ts";
-import { HostDisk } from "../../lib/host/disk/disk.ts";
-import { LogReader } from "../../lib/server/store/log/reader.ts";
-import { decodeTxn, makeTxn } from "../../lib/codec/txn/txn.ts";
-import { connect, part, startServer } from "../../mod.ts";
-import { logOf } from "../backup/folders.ts";
-import { fakeIo, runHere } from "../support/fakes/io.ts";
-import { filesIn } from "./server_folders.ts";
+import { adler32 } from "../../../lib/base/adler32.ts";
+import { historyFolder } from "../../../lib/tools/backup/histories.ts";
+import { recordLoss } from "../../../lib/tools/backup/losses.ts";
+import { HostDisk } from "../../../lib/host/disk/disk.ts";
+import { LogReader } from "../../../lib/server/store/log/reader.ts";
+import { decodeTxn, makeTxn } from "../../../lib/codec/txn/txn.ts";
+import { connect, part, startServer } from "../../../mod.ts";
+import { logOf } from "../../backup/folders.ts";
+import { fakeIo, runHere } from "../../support/fakes/io.ts";
+import { filesIn } from "../../cli/server_folders.ts";
 
 const SETTINGS = ["preAllocSize=64", "forceSync=no"];
 

@@ -3,8 +3,8 @@
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { ELECTION_PORT } from "../../lib/sim/cluster.ts";
-import { Ensemble, forget, INITIALIZE, LONG, stories, told } from "./empty_voters.ts";
+import { ELECTION_PORT } from "../../../lib/sim/cluster.ts";
+import { Ensemble, forget, INITIALIZE, LONG, stories, told } from "../../peer/empty_voters.ts";
 
 const DATA = /\/(log|snapshot)\./;
 const ORDERS = ["012", "021", "102", "120", "201", "210"].map((order) => [...order].map(Number));

@@ -3,12 +3,12 @@
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { ELECTION_PORT } from "../../lib/sim/cluster.ts";
-import { SimNetwork } from "../../lib/sim/network.ts";
-import { prepareDisk } from "../../lib/sim/script_disk.ts";
-import { Process } from "../../lib/sim/world.ts";
-import { notificationFrame } from "../../lib/codec/wire/election.ts";
-import { Ensemble, forget, INITIALIZE, stories, told } from "./empty_voters.ts";
+import { ELECTION_PORT } from "../../../lib/sim/cluster.ts";
+import { SimNetwork } from "../../../lib/sim/network.ts";
+import { prepareDisk } from "../../../lib/sim/script_disk.ts";
+import { Process } from "../../../lib/sim/world.ts";
+import { notificationFrame } from "../../../lib/codec/wire/election.ts";
+import { Ensemble, forget, INITIALIZE, stories, told } from "../../peer/empty_voters.ts";
 
 const FIRST_VOTE = { state: 0, zxid: 0n, electionEpoch: 1n, peerEpoch: 0n, version: 2, config: "" };
 

@@ -6,8 +6,8 @@ import { cpSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { it } from "node:test";
-import { connect, startServer } from "../../mod.ts";
-import { fakeIo, runHere } from "../support/fakes/io.ts";
+import { connect, startServer } from "../../../mod.ts";
+import { fakeIo, runHere } from "../../support/fakes/io.ts";
 
 const SETTINGS = ["preAllocSize=64", "forceSync=no", "extendedTypesEnabled=true"];
 const ZNODES = { x: {}, y: {}, conf: {}, other: {}, ttl: { ttlMs: 86_400_000 } };
