@@ -1,4 +1,5 @@
-// Who may use a guarded command of the AdminServer. system/cli/admin_access_test.ts asks real servers.
+// Who may use a guarded command of the AdminServer. system/cli/admin_access_test.ts asks real
+// servers.
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";

@@ -1,5 +1,5 @@
 // The verdict on the tree with which a history begins (storage.md 15.1). folders.ts explains the
-// words of the files. losses_test.ts has running backups.
+// words of the files. system/backup/losses_test.ts has running backups.
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";

@@ -1,4 +1,5 @@
-// Which losses the files of a backup leave open (storage.md 15.1). losses_test.ts has running backups.
+// Which losses the files of a backup leave open (storage.md 15.1). system/backup/losses_test.ts has
+// running backups.
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";

@@ -1,5 +1,5 @@
 // The exit code and the message of `zkpeer step-down` for each outcome. The members are mocks, so
-// that the test decides who wins. step_down_test.ts has real members.
+// that the test decides who wins. system/cli/step_down_test.ts has real members.
 
 import assert from "node:assert/strict";
 import { once } from "node:events";

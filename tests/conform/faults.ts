@@ -1,6 +1,6 @@
 // Faults that real servers have had, planted one at a time into a correct one. As a program, this
 // file runs all cases on each and writes to tests/CONFORM_FAULTS.md which cases find it, each case
-// once. conform_test.ts runs those again.
+// once. system/conform/conform_test.ts runs those again.
 //
 //   npx tsx tests/conform/faults.ts             # all cases; takes half an hour
 //   npx tsx tests/conform/faults.ts missing     # only the cases that stand beside no fault

@@ -1,5 +1,5 @@
 // How often cases are repeated, and when a run says too little, with outcomes that the test makes up.
-// false_green_test.ts and expect_test.ts have real servers.
+// system/conform/false_green_test.ts and system/conform/expect_test.ts have real servers.
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";

@@ -1,5 +1,5 @@
 // A link on epoll whose system the test plays: what the socket takes, and what it reports.
-// network_test.ts has real sockets.
+// system/host/network_test.ts has real sockets.
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";

@@ -1,5 +1,5 @@
-// What passes between a link and the stream above it, without a socket. poller_test.ts and
-// http_test.ts have real ones.
+// What passes between a link and the stream above it, without a socket. system/host/poller_test.ts
+// and system/host/http_test.ts have real ones.
 
 import assert from "node:assert/strict";
 import { once } from "node:events";

@@ -1,5 +1,5 @@
 // What passes between a TCP socket and the TLS above it, with plain streams in the place of both.
-// tls_test.ts has real ones.
+// system/host/tls_test.ts has real ones.
 
 import assert from "node:assert/strict";
 import { Duplex } from "node:stream";

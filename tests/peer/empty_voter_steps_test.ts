@@ -1,5 +1,5 @@
 // What a member without data tells and looks for (quorum.md 9.5), without an election.
-// empty_voter_test.ts has whole ensembles.
+// system/peer/empty_voter_test.ts has whole ensembles.
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";

@@ -1,5 +1,5 @@
-// Each proof and each limit of the watch for lost data, on small trees. lost_history_test.ts has
-// whole ensembles.
+// Each proof and each limit of the watch for lost data, on small trees.
+// system/peer/lost_history_test.ts has whole ensembles.
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";

@@ -1,5 +1,5 @@
-// What `status` and the metrics say while a member keeps a lost history. tests/system/cli/removed_files_test.ts
-// runs the command that `status` names.
+// What `status` and the metrics say while a member keeps a lost history.
+// tests/system/cli/removed_files_test.ts runs the command that `status` names.
 
 import assert from "node:assert/strict";
 import { it } from "node:test";

@@ -1,5 +1,6 @@
-// Connections that break off leave the memory of the process flat. system/host/endings_test.ts weighs the
-// live heap, which lacks what the runtime keeps outside it. BROKEN_MINUTES=60 gives the long run.
+// Connections that break off leave the memory of the process flat. system/host/endings_test.ts
+// weighs the live heap, which lacks what the runtime keeps outside it. BROKEN_MINUTES=60 gives the
+// long run.
 
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";

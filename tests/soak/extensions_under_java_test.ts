@@ -1,5 +1,6 @@
 // A zkpeer follower extends a holder's session at a real Java leader, which takes each report as the
-// new deadline (quorum.md 7.16). tests/system/peer/client_lease_test.ts has the same with the model of Java.
+// new deadline (quorum.md 7.16). tests/system/peer/client_lease_test.ts has the same with the model
+// of Java.
 
 import assert from "node:assert/strict";
 import { it } from "node:test";

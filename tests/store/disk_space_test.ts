@@ -1,5 +1,5 @@
-// Low disk space: what is refused before the disk is full, and what is not. system/peer/disk_full_test.ts
-// fills a real file system.
+// Low disk space: what is refused before the disk is full, and what is not.
+// system/peer/disk_full_test.ts fills a real file system.
 
 import assert from "node:assert/strict";
 import { describe } from "node:test";

@@ -1,5 +1,5 @@
 // Which revocation lists and OCSP answers count (tls-sasl.md 7). They are built here, and nothing is
-// fetched. ocsp_test.ts has the answers of OpenSSL.
+// fetched. system/tls/ocsp_test.ts has the answers of OpenSSL.
 
 import assert from "node:assert/strict";
 import { Buffer } from "node:buffer";

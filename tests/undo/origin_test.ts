@@ -1,5 +1,5 @@
 // Whether the target of an undo is the saved ensemble (docs/protocol/accidents.md), with a client
-// that answers from a table. target_test.ts has real servers.
+// that answers from a table. system/undo/target_test.ts has real servers.
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";

@@ -1,6 +1,6 @@
-// Run by tests/system/cli/transport_test.ts on Deno. It loads the epoll transport for the kind of server
-// and from the library that are named, sends a byte to itself, and prints what it saw.
-// It must end without calling `exit`.
+// Run by tests/system/cli/transport_test.ts on Deno. It loads the epoll transport for the kind of
+// server and from the library that are named, sends a byte to itself, and prints what it saw. It
+// must end without calling `exit`.
 
 import process from "node:process";
 import { loadPoller, nativeCallsBound } from "../../../lib/host/net/epoll/load.ts";

@@ -1,5 +1,6 @@
-// Run by tests/system/host/network_test.ts with few file handles, and the name of a transport. It echoes,
-// and prints its port. After the byte 1 it uses up all handles, and frees them half a second later.
+// Run by tests/system/host/network_test.ts with few file handles, and the name of a transport. It
+// echoes, and prints its port. After the byte 1 it uses up all handles, and frees them half a
+// second later.
 
 import { closeSync, openSync } from "node:fs";
 import { devNull } from "node:os";

@@ -1,4 +1,5 @@
-// Run by tests/system/host/disk_test.ts with a named pipe. A call that opens it hangs until it has a writer.
+// Run by tests/system/host/disk_test.ts with a named pipe. A call that opens it hangs until it has
+// a writer.
 
 import { lookup } from "node:dns/promises";
 import { openSync } from "node:fs";

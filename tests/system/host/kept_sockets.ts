@@ -1,6 +1,6 @@
-// tests/system/host/host_test.ts runs this with --expose-gc. It simulates a runtime that keeps every
-// socket for ever, as some releases of Deno do, and prints how many handlers of closed connections
-// are in memory.
+// tests/system/host/host_test.ts runs this with --expose-gc. It simulates a runtime that keeps
+// every socket for ever, as some releases of Deno do, and prints how many handlers of closed
+// connections are in memory.
 
 import { subscribe } from "node:diagnostics_channel";
 import process from "node:process";

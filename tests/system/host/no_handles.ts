@@ -1,5 +1,5 @@
-// Run by tests/system/host/host_test.ts with few file handles. All are in use, including the reserve, and
-// one becomes free only while a file waits to be opened.
+// Run by tests/system/host/host_test.ts with few file handles. All are in use, including the
+// reserve, and one becomes free only while a file waits to be opened.
 
 import { closeSync, openSync } from "node:fs";
 import { devNull } from "node:os";

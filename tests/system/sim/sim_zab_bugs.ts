@@ -1,6 +1,6 @@
 // Replication faults of earlier Apache ZooKeeper releases: what went wrong, whether our design is
-// immune and why, which tests show it, and which check would find it. tests/system/sim/zab_bugs_test.ts runs
-// the rows and writes them to tests/ZAB_BUGS.md.
+// immune and why, which tests show it, and which check would find it.
+// tests/system/sim/zab_bugs_test.ts runs the rows and writes them to tests/ZAB_BUGS.md.
 
 export interface Row {
   /** Numbers of ZOOKEEPER issues. */
