@@ -1,4 +1,4 @@
-// The fast tests must pass on a machine that has only Node. A test that needs another program is
+// The system tests must pass on a machine that has only Node. A test that needs another program is
 // skipped there, and the runner lists it. With CI=true, that is a failure.
 
 import { existsSync } from "node:fs";

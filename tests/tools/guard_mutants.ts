@@ -1,4 +1,4 @@
-// Deliberate bugs in the safety promises of the manual. A row names the fast test that must fail
+// Deliberate bugs in the safety promises of the manual. A row names the test file that must fail
 // with it, or what a seed of the recipes must find. mutants.ts has the bugs that ensembles find.
 
 import type { Mutant } from "./mutants.ts";

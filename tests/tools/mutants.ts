@@ -895,7 +895,7 @@ seeds of tests/sim/verdict_run.ts.
 \`npx tsx tests/tools/mutants.ts NAME\` prints what the checks say about a bug. With \`--write\`, it
 renews its row.
 
-Bugs that a fast test must find are in tools/guard_mutants.ts. tools/draw_mutants.ts draws
+Bugs that one test file must find are in tools/guard_mutants.ts. tools/draw_mutants.ts draws
 others by a seed.
 
 | bug | first scenario | first seed |
