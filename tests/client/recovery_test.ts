@@ -300,10 +300,9 @@ describe("a protected create finds its znode on a server that lags", () => {
   it("and holds the requests of a client that has moved", story);
 
   // Java does not hold them, so the client must wait by itself.
-  it("and answers such a client at once", async (t) => {
+  it("and answers such a client at once", async () => {
     const { holdRequests } = Moves.prototype;
-    t.after(() => (Moves.prototype.holdRequests = holdRequests));
     Moves.prototype.holdRequests = () => {};
-    await story();
+    await story().finally(() => Moves.prototype.holdRequests = holdRequests);
   });
 });

@@ -1,7 +1,7 @@
 // Resolving host names: a name that hangs delays neither other names nor files.
 
 import assert from "node:assert/strict";
-import { describe, it } from "node:test";
+import { afterEach, describe, it, mock } from "node:test";
 import { setTimeout as wait } from "node:timers/promises";
 import { loadConfig } from "../../lib/server/config/config.ts";
 import { listenerAddress, USUAL_IP_FLAGS } from "../../lib/host/net/address_order.ts";
@@ -87,17 +87,18 @@ describe("names", () => {
 
 describe("the one queue of look-ups also has", () => {
   const ADDRESSES = { zk1: ["::1", "127.0.1.1"], zk2: ["10.0.0.2"] };
-  const answer = (t) =>
-    t.mock.method(SYSTEM_NAMES, "addressesOf", (host, done) => done(ADDRESSES[host]));
+  afterEach(() => mock.restoreAll());
+  const answer = () =>
+    mock.method(SYSTEM_NAMES, "addressesOf", (host, done) => done(ADDRESSES[host]));
 
-  it("that of a listener", async (t) => {
-    answer(t);
+  it("that of a listener", async () => {
+    answer();
     const found = await new Promise((done) => listenerAddress("zk1", USUAL_IP_FLAGS, done));
     assert.equal(found, "127.0.1.1");
   });
 
-  it("those of the check for a member on loopback", async (t) => {
-    answer(t);
+  it("those of the check for a member on loopback", async () => {
+    answer();
     const text =
       "dataDir=/d\ninitLimit=5\nsyncLimit=2\nserver.1=zk1:2888:3888\nserver.2=zk2:2888:3888";
     const readFile = (path) => path === "cfg" ? text : null;

@@ -9,7 +9,8 @@ it("TLS logs ten refusals in 10 s, and its next line counts the others", (t) => 
   const policy = { accepts: "tls", handshakesMax: 0, detectionMs: 5000 };
   const security = new TlsSecurity(null, policy, null, note);
   let now = 0;
-  t.mock.method(performance, "now", () => now);
+  const clock = t.mock.method(performance, "now", () => now);
+  t.after(() => clock.mock.restore());
   const call = (remotePort) =>
     security.accept(Object.assign(new PassThrough(), { remoteAddress: "::1", remotePort }), null);
 

@@ -40,9 +40,10 @@ it("with forceSync=no, a slow write does not count as a flush", async () => {
 
 it("a flush that took long, but not on the disk, is neither counted nor logged", async (t) => {
   const { flush } = SimDisk.prototype;
-  t.mock.method(SimDisk.prototype, "flush", function (path, done) {
+  const quick = t.mock.method(SimDisk.prototype, "flush", function (path, done) {
     flush.call(this, path, (fault) => done(fault, 3));
   });
+  t.after(() => quick.mock.restore());
   const wanted = { hasWaited: true, isTimed: true, exceeded: 0, warnings: 0 };
   assert.deepEqual(await afterSlowWrite("yes"), wanted);
 });

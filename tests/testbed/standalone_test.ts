@@ -120,6 +120,7 @@ describe("a standalone server", () => {
     await server.fillDisk();
     await server.heal();
     assert.equal(distrust.mock.callCount(), 1);
+    distrust.mock.restore();
   });
 
   it("stops, and starts at the same address with its data", async () => {
