@@ -161,6 +161,17 @@ describe("the house", () => {
     ]);
   });
 
+  it("each path in package.json is the built form of an entry of deno.json", () => {
+    const read = (name: string) => JSON.parse(readFileSync(root + name, "utf8"));
+    const { exports, typesVersions } = read("package.json");
+    for (const [name, source] of Object.entries(read("deno.json").exports)) {
+      assert.ok(existsSync(root + source), `${source} does not exist`);
+      const paths = JSON.stringify([exports[name], typesVersions["*"][name.slice("./".length)]]);
+      const stems = new Set(paths.match(/(?<=\.\/dist\/)[\w/]+/g));
+      assert.deepEqual([...stems].map((stem) => `./${stem}.ts`), [source]);
+    }
+  });
+
   it("generated records are up to date", () => {
     const stale = staleFiles(compile(readSchemas()));
     assert.deepEqual(stale, [], "run `deno task jute` and commit what it writes");

@@ -71,7 +71,7 @@ function mustHave(folder: string, files: readonly string[]): void {
   for (const file of files) assert.ok(fs.statSync(join(folder, file)).size > 0, `${file} is empty`);
 }
 
-/** Returns the command. */
+/** Loads each entry in both ways, and returns the command. */
 function installPackage(path: string, home: string): string {
   run(home, ["npm", "install", "--prefix", home, "--no-audit", path]);
   const licences = [
@@ -80,6 +80,12 @@ function installPackage(path: string, home: string): string {
     ...BUNDLED.map((name) => `dist/${name}.LICENSE`),
   ];
   mustHave(join(home, "node_modules/zkpeer"), [...licences, "CHANGELOG.md"]);
+  const { exports } = JSON.parse(
+    fs.readFileSync(join(home, "node_modules/zkpeer/package.json"), "utf8"),
+  );
+  for (const entry of Object.keys(exports).map((name) => join("zkpeer", name))) {
+    run(home, ["node", "-e", "require(process.argv[1]); import(process.argv[1])", entry]);
+  }
   return join(home, "node_modules/.bin/zkpeer");
 }
 
