@@ -1,6 +1,6 @@
 // Every byte that real servers and their clients sent in the recorded conversations is decoded,
 // encoded to the same bytes, and dissected into fields without a gap or an overlap. Requests that a
-// client broke on purpose are named in the recording (captures.ts); exactly those must fail to
+// client broke on purpose are named in the recording; exactly those must fail to
 // decode.
 
 import assert from "node:assert/strict";

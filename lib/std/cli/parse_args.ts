@@ -1,4 +1,4 @@
-// parseArgs of @std/cli, as far as cli/frame/options.ts uses it: turns command-line arguments into
+// parseArgs of @std/cli, as far as base/text/options.ts uses it: turns command-line arguments into
 // named values.
 //
 // Arguments are read from left to right, and the kind of an option decides whether the next one is

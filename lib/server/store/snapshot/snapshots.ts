@@ -1,5 +1,5 @@
 // Takes snapshots of the attached tree, one at a time: later requests wait, and snapshots are
-// cancelled when their tree is replaced. snapshot_writer.ts writes the files.
+// cancelled when their tree is replaced. writer.ts writes the files.
 
 import { assert } from "../../../base/assert.ts";
 import { Fault, isFault } from "../../../base/errors.ts";

@@ -1,5 +1,5 @@
 // A follower or observer as a state machine: the handshake and the sync (quorum.md 5 and 6).
-// learner_traffic.ts continues after UPTODATE. peer/roles/learner.ts has the link, the log, the
+// traffic.ts continues after UPTODATE. peer/roles/learner.ts has the link, the log, the
 // snapshots and the tree.
 //
 //   greeted → promising → accepted → receiving | truncating | syncing → storing → acked → serving
