@@ -270,6 +270,7 @@ describe("complaints", () => {
       ["no dataDir", changed({ dataDir: null }), {}, 2, /dataDir is not set/],
       ["a malformed integer", changed({ clientPort: "21x" }), {}, 2, /For input string/],
       ["an integer out of range", changed({ clientPort: "65536" }), {}, 2, /from 0 to 65535/],
+      ["a word for any integer", changed({ maxClientCnxns: "x" }), {}, 2, /allowed: an integer$/],
       ["a malformed boolean", changed({ sslQuorum: "yes" }), {}, 2, /Invalid option/],
       ["tickTime=0", changed({ tickTime: "0" }), {}, 2, /tickTime is not set/],
       [
@@ -463,7 +464,12 @@ describe("warnings", () => {
     ["a small snapCount", changed({ snapCount: "1" }), /SnapCount should be 2 or more/],
     ["an even ensemble", changed({ "server.4": "d:1:2" }), /odd number of servers/],
     ["two voters", changed({ "server.3": null }), /No server failure will be tolerated/],
-    ["a wrong peerType", changed({ peerType: "observer" }), /Defaulting to servers list/],
+    ["a wrong peerType", changed({ peerType: "observer" }), /Defaulting to servers list\.$/m],
+    [
+      "an observer without peerType is told to add it",
+      changed({ "server.1": "a:1:2:observer" }),
+      /Defaulting to servers list.*add peerType=observer/,
+    ],
     ["no flushes", changed({ forceSync: "no" }), /can be lost/],
     [
       "an authentication provider that is not ours",
@@ -883,6 +889,10 @@ describe("the key table", () => {
       const written = key.kind.allowed === "yes or no" ? (words ? "yes" : "no") : String(words);
       assert.ok(key.kind.schema.safeParse(written).success, `${key.name}=${written}`);
     }
+  });
+
+  it("says of each key on which servers it must be equal", () => {
+    for (const { name, scope } of KEYS) assert.match(scope, /^(S|A|L|AC)$/, name);
   });
 
   it("gives a reason in one line for each ignored or refused key", () => {

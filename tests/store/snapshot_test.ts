@@ -268,6 +268,17 @@ describe("snapshot", () => {
     assert.equal(wholeSnapshots(disk, "/data", 1).length, 1);
   });
 
+  test("does not look complete if any byte of its end mark differs", () => {
+    const { disk, path } = written(filled(3, 10), "none");
+    const whole = disk.get(path);
+    for (let fromEnd = 1; fromEnd <= 5; fromEnd++) {
+      const bytes = whole.slice();
+      bytes[bytes.length - fromEnd] ^= 1;
+      disk.put(path, bytes);
+      assert.equal(looksWhole(disk, path), false, `byte ${fromEnd} from the end`);
+    }
+  });
+
   for (const packing of PACKINGS) {
     test(`short slices share their writes, and give the same tree (${packing})`, () => {
       const tree = filled(27, 5000);

@@ -3,7 +3,14 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { Fault, isFault } from "../../lib/base/errors.ts";
-import { describe as describeTree, Workload } from "../support/data/store_kit.ts";
+import { Store } from "../../lib/server/store/store.ts";
+import {
+  describe as describeTree,
+  kit,
+  storeOptions,
+  treeOptions,
+  Workload,
+} from "../support/data/store_kit.ts";
 import { feed, newDisk, open, type Opened, treeAfter } from "../support/data/store_open.ts";
 
 describe("group commit", () => {
@@ -155,6 +162,42 @@ describe("group commit", () => {
   });
 });
 
+describe("an overrun of the log", () => {
+  /** A store whose first flush has begun and does not end by itself. Any txn exceeds its limit. */
+  function hanging() {
+    const overruns: number[] = [];
+    const opened = open(newDisk(), { unflushedBytesMax: 1 }, 1, {
+      overrun: (bytes) => void overruns.push(bytes),
+    });
+    const work = new Workload(1);
+    const appendAfter = (millis: number): void => {
+      opened.clock.mono += millis;
+      feed(opened, work.many(1));
+    };
+    appendAfter(5000);
+    return { ...opened, overruns, appendAfter };
+  }
+
+  test("is reported once, when a flush has taken a second", () => {
+    const { overruns, appendAfter } = hanging();
+    appendAfter(999);
+    assert.equal(overruns.length, 0);
+    appendAfter(1);
+    assert.equal(overruns.length, 1);
+    appendAfter(1000);
+    assert.equal(overruns.length, 1);
+  });
+
+  test("lasts until the log has caught up, not only until that flush ends", () => {
+    const { store, disk, durable, settle, appendAfter } = hanging();
+    appendAfter(1000);
+    while (durable.length === 0) assert.equal(disk.run(1), 1);
+    assert.deepEqual([durable, store.isOverrun], [[1n], true]);
+    settle();
+    assert.deepEqual([durable, store.isOverrun], [[1n, 2n], false]);
+  });
+});
+
 describe("snapshots of a running store", () => {
   test("are taken after a random number of txns, begin a new log file and do not block writes", () => {
     const opened = open(newDisk(), { snapCount: 100 });
@@ -180,6 +223,17 @@ describe("snapshots of a running store", () => {
     }
     const names = opened.disk.list("/data/version-2") ?? [];
     assert.ok(names.filter((name) => name.startsWith("snapshot.")).length > 3, names.join(" "));
+  });
+
+  test("the last one has the time of its file after a restart, if the host tells that", () => {
+    const disk = open(newDisk()).disk;
+    const timeWith = (fileTime) => {
+      const store = new Store({ ...kit(disk.kill()).ports, fileTime }, storeOptions());
+      store.recover(treeOptions());
+      return store.lastSnapshotTime;
+    };
+    assert.equal(timeWith((path) => path === "/data/version-2/snapshot.0" ? 1234 : null), 1234);
+    assert.equal(timeWith(undefined), null);
   });
 
   test("an unfinished one is gone before the store has closed", () => {
@@ -291,13 +345,26 @@ describe("the log for learners", () => {
     assert.deepEqual([isOffered(1 << 20), isOffered(1000)], [true, false]);
   });
 
-  test("ends without an error at a damaged record", () => {
+  test("takes a snapshotSizeFactor above 1 as 0.33", () => {
+    const isOffered = (snapshotSizeFactor: number): boolean => {
+      const opened = open(make(0).disk.kill(), { snapshotSizeFactor });
+      opened.store.takeSnapshot(false, () => {});
+      opened.settle();
+      return readLog(opened.store, 70n) !== null;
+    };
+    assert.deepEqual([0.33, 1, 1.01, 100].map(isOffered), [false, true, false, false]);
+  });
+
+  test("ends with a warning, not an error, at a damaged record", () => {
     const opened = make(0);
     const bytes = opened.disk.get("/data/version-2/log.1f").slice();
     bytes[300] ^= 1;
     opened.disk.put("/data/version-2/log.1f", bytes);
     const read = readLog(opened.store, 5n);
     assert.ok(read.length >= 26 && read.length < 56);
+    const { level, text, detail } = opened.notes.at(-1);
+    assert.equal(`${level} ${text}`, "warn the log on disk cannot be read further for a learner");
+    assert.match(detail.why, /log\.1f/);
   });
 
   test("can be read while it is being written", () => {

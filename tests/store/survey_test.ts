@@ -131,6 +131,13 @@ describe("a survey", () => {
     assert.deepEqual([disk.get(LOG), disk.size(`${DIR}/snapshot.20.tmp`)], [logOf(39), null]);
   });
 
+  test("proposes only to remove a log whose first record is torn", () => {
+    const disk = folder({ "log.1": logOf(1).slice(0, -3) });
+    disk.remove(`${DIR}/snapshot.a`);
+    const { repairs } = atOnce(survey(disk, DIRS, treeOptions()));
+    assert.deepEqual(repairs.map(({ kind, file }) => [kind, file.path]), [["remove", LOG]]);
+  });
+
   test("gives the tree before a damage, and no repairs", () => {
     const bytes = logOf(40);
     bytes[logOf(25).length + 20] ^= 1;
