@@ -290,6 +290,22 @@ describe("a learner that gets a DIFF", () => {
     }
   });
 
+  it("keeps serving if a digest differs only after the one that confirmed the DIFF", () => {
+    const harness = new Harness();
+    const host = met(harness, 1n);
+    const withDigest = ({ header, body }, txns) =>
+      makeTxn(header, body, { version: 2, treeDigest: treeAfter(txns).digest() });
+    const [fits, differs] = [withDigest(a, [a]), withDigest(b, [a, b, c])];
+    harness.leader.say(bare(PacketType.DIFF, zx(1, 1)), P(fits), C(fits), NEWLEADER(1n));
+    harness.leader.hears("ACK 0x100000000");
+    harness.leader.say(UPTODATE);
+    harness.until(() => host.served === 1, "it serves");
+    harness.leader.say(P(differs), C(differs));
+    harness.run(100);
+    assert.ok(host.replica.isWrong);
+    assert.deepEqual([host.ends, host.replica.needsSnapshot], [[], false]);
+  });
+
   for (const inSync of [0, 1]) {
     it(`checks a TRUNC with ${inSync} failed requests at the next digest`, () => {
       for (const isWhole of [true, false]) {

@@ -12,6 +12,7 @@ import { SimNetwork } from "../../lib/sim/network.ts";
 import { Process, World } from "../../lib/sim/world.ts";
 import { OpCode } from "../../lib/codec/txn/opcodes.ts";
 import { helloPacket } from "../../lib/codec/wire/packets.ts";
+import { held, OBSERVER_OF_FOLLOWER } from "./held_clients.ts";
 
 const PORT = 2889;
 
@@ -95,6 +96,18 @@ describe("an observer with observerMasterPort", () => {
     bench.until(() => observer.peer.server !== null && bench.master === other.sid, "it has moved");
     bench.write();
   });
+
+  it(
+    "answers a client's sync, which its follower has passed on to the leader",
+    held(async (sim) => {
+      await sim.allServe();
+      const observer = sim.cluster.nodes.find(({ isObserver }) => isObserver);
+      assert.notEqual(observer.peer.ensemble.master, sim.leader.sid);
+      const zk = await sim.at(observer);
+      const synced = zk.sync("/").then(() => true);
+      assert.equal(await Promise.race([synced, sim.sleep(1000)]), true);
+    }, OBSERVER_OF_FOLLOWER),
+  );
 
   it("uses the leader when no follower serves observers", () => {
     const bench = new Bench(0);

@@ -414,6 +414,21 @@ describe("a connection", () => {
     assert.deepEqual(headers(last), ["8 0"]);
     assert.equal(server.server.inspection.outstanding, 0);
   });
+
+  it("waits for the last pending write of its session, also if it reconnects after the first", () => {
+    const server = new FakeServer({ instant: false });
+    const first = server.connect();
+    first.raw(FakeClient.frame(6, OpCode.create, writeCreate("/a")));
+    first.raw(FakeClient.frame(7, OpCode.create, writeCreate("/b")));
+    first.close();
+    server.standalone.durable(server.log.at(-2).header.zxid);
+    const again = server.dial();
+    again.connect(10_000, { id: first.sessionId });
+    again.raw(FakeClient.frame(8, OpCode.exists, writePath("/b")));
+    assert.deepEqual(headers(again), []);
+    server.flush();
+    assert.deepEqual(headers(again), ["8 0"]);
+  });
 });
 
 describe("a connect request", () => {

@@ -225,24 +225,37 @@ describe("a client that waits for its turn", () => {
   }
 });
 
-describe("large reads behind writes", () => {
-  it("are so few that a batch of commits forces little work, in the sum of all clients", () => {
-    const world = new FakeServer({ instant: false });
-    const first = new Reader(world);
-    first.says(joined([createFrame("/small"), createFrame("/large", 900_000)]));
-    world.flush();
-    const all = readers(world, 100);
-    all.forEach((one) => one.says(repeated(joined([SET, LARGE]), 5)));
-    world.turns.settle();
-    while (sumOf(all) < 1000) {
-      const before = world.turns.total;
-      world.standalone.durable(world.log.at(-1).header.zxid);
-      assert.ok(world.turns.total - before < 2 * ALLOWANCES.turn, `${world.turns.total - before}`);
-      world.server.flushTurn();
+for (
+  const [name, read, creates] of [
+    ["large reads", LARGE, () => [createFrame("/large", 900_000)]],
+    ["lists of long names", LIST, () => [
+      createFrame("/list"),
+      ...Array.from({ length: 1000 }, (_, i) => createFrame(`/list/${i}`.padEnd(250, "x"))),
+    ]],
+  ]
+) {
+  describe(`${name} behind writes`, () => {
+    it("are so few that a batch of commits forces little work, in the sum of all clients", () => {
+      const world = new FakeServer({ instant: false });
+      const first = new Reader(world);
+      first.says(joined([createFrame("/small"), ...creates()]));
+      while (first.client.conn.isWaiting) world.flush();
+      const all = readers(world, 100);
+      all.forEach((one) => one.says(repeated(joined([SET, read]), 5)));
       world.turns.settle();
-    }
+      while (sumOf(all) < 1000) {
+        const before = world.turns.total;
+        world.standalone.durable(world.log.at(-1).header.zxid);
+        assert.ok(
+          world.turns.total - before < 2 * ALLOWANCES.turn,
+          `${world.turns.total - before}`,
+        );
+        world.server.flushTurn();
+        world.turns.settle();
+      }
+    });
   });
-});
+}
 
 describe("the lanes", () => {
   function lanes() {
