@@ -39,6 +39,18 @@ describe("the quorum port", () => {
     assert.equal(notes.length, 1);
   });
 
+  it("that passes a self-test does not delay the next election", async () => {
+    const [number] = await freePorts(1);
+    const { port } = portOf();
+    const at = [{ host, port: number }];
+    await known(port, at);
+    assert.equal(await new Promise((done) => port.test(at, done)), null);
+    let isSync = false;
+    port.whenKnown(at, () => isSync = true);
+    port.stop();
+    assert.ok(isSync);
+  });
+
   it("that is taken is tried again until it is free", async () => {
     const [number] = await freePorts(1);
     const server = createServer();
