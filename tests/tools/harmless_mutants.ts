@@ -4,6 +4,10 @@
 export const HARMLESS: Readonly<Record<string, string>> = {
   "tools/backup/state.ts: toZxid !== null → true":
     "the next comparison takes null for 0, and no zxid of a tree is below 0",
+  "server/config/changes.ts: key.name === name && isSet → true":
+    "a changed key that the fresh configuration does not set is set in the running one",
+  "server/requests/outbox.ts: client.abort?.() → client.abort()":
+    "every connection of a real server has abort",
   "tools/backup/fuzziness.ts: default: return false; → default:":
     "the callers only test the result",
   "tools/capture/incidents/applications/registrations.ts: host !== null → true":
