@@ -66,33 +66,40 @@ for (const kind of rows(["3.4.14", "3.6.4", "3.9.6", "3.10.0"], ["3.6.4"])) {
       { kind: leader, past: founded },
       { kind: leader, past: founded },
     ], ["/a"]);
-  const endsAtTrunc = async (story) => {
-    await story.made.start(1);
+  // 3.4 does not end, but connects again.
+  const ends = kind !== "3.4.14";
+  const failsAtTrunc = async (story, times) => {
+    if (!story.made.isRunning(1)) await story.made.start(1);
+    if (!ends) return story.said(1, RegExp(`(No log files found to truncate[^]*?){${times}}`));
     await eventually(() => !story.made.isRunning(1), "server 1 ends", { limitMs: 90_000 });
     assert.equal(story.made.server(1).exit().code, 13);
   };
 
-  describe(`after a member of ${kind} ended at our TRUNC below its only snapshot`, { skip }, () => {
-    tell({
-      lay: () => layUnloggedSnapshot(OURS),
-      run: async (story) => {
-        await story.start(2, 3);
-        await endsAtTrunc(story);
-        await story.start(1);
-        await story.write([1], "/after");
-        await story.restart(1);
-      },
-      rows: each(1, 2),
-    });
-  });
+  describe(
+    `after a member of ${kind} failed at our TRUNC below its only snapshot`,
+    { skip },
+    () => {
+      tell({
+        lay: () => layUnloggedSnapshot(OURS),
+        run: async (story) => {
+          await story.start(2, 3);
+          await failsAtTrunc(story, 1);
+          await (ends ? story.start(1) : story.serve(1));
+          await story.write([1], "/after");
+          await story.restart(1);
+        },
+        rows: each(1, 2),
+      });
+    },
+  );
 
-  describe(`after that member of ${kind} ended at each TRUNC of a Java leader`, { skip }, () => {
+  describe(`after that member of ${kind} failed at each TRUNC of a Java leader`, { skip }, () => {
     tell({
       lay: () => layUnloggedSnapshot(kind),
       run: async (story) => {
         await story.start(2, 3);
-        await endsAtTrunc(story);
-        await endsAtTrunc(story);
+        await failsAtTrunc(story, 1);
+        await failsAtTrunc(story, 2);
       },
       rows: each(2),
     });
