@@ -161,6 +161,15 @@ describe("the mark", () => {
     assert.deepEqual([found.lastZxid, store.emptiness.isEmpty], [5n, true]);
   });
 
+  it("counts after a crash at any step of saving a new epoch", () => {
+    for (let steps = 0, isSaved = false; !isSaved; steps++) {
+      const { store, disk } = open(closed(), MEMBER);
+      store.saveEpoch("currentEpoch", 1n, () => isSaved = true);
+      disk.run(steps);
+      assert.equal(readMark(disk.kill(), DIRS)?.zxid, 20n, `after ${steps} steps`);
+    }
+  });
+
   it("forgets lost txns when a leader without them has synced the member", () => {
     const disk = diskWith(TXNS);
     put(disk, "zkpeer.mark", markText(21, "member"));
@@ -265,7 +274,7 @@ describe("a running server's mark", () => {
     ["has one write at a time", AT_5, (m) => [7n, 8n].map((z) => m.raise(z, z)), [member(7)]],
     ["replaces that of another kind of server", alone(5), (m) => m.raise(5n, 1n), [AT_5]],
     ["replaces it also without a txn", alone(0), (m) => m.raise(-1n, 1n), [member(0)]],
-    ["gets a saved epoch", AT_5, (m) => (m.epochSaved(2n), m.raise(5n, 1n)), [member(5, 2)]],
+    ["gets a saved epoch", AT_5, (m) => (m.enterEpoch(2n), m.raise(5n, 1n)), [member(5, 2)]],
     ["keeps the last of an earlier epoch", AT_5, (m) => m.raise(E1, E1), [
       member(E1, 1, "earlier=0x5\n"),
     ]],

@@ -30,7 +30,7 @@ export interface Mark {
   readonly zxid: Zxid;
   /** The last marks of earlier epochs. A new epoch may follow any zxid, so it hides a lost log. */
   readonly earlier: readonly Zxid[];
-  /** The folder's `currentEpoch` at that time. */
+  /** The folder's `currentEpoch` at that time, or the one that was about to be saved. */
   readonly epoch: Epoch;
   /** `empty`: a member that has lost logs, and has only a part of its leader's so far. */
   readonly by: "standalone" | "member" | "empty";
@@ -120,8 +120,8 @@ export class Marker {
     return this.#mark = readMark(this.#disk, this.#dirs);
   }
 
-  /** This `currentEpoch` is on disk. */
-  epochSaved(epoch: Epoch): void {
+  /** This `currentEpoch` is on disk, or is about to be saved. */
+  enterEpoch(epoch: Epoch): void {
     this.#epoch = epoch;
   }
 

@@ -605,7 +605,7 @@ export class Store {
     const found = epochs.recover(lastZxid);
     this.#needed.savingEpoch(dirs.snapshots, "acceptedEpoch", found.accepted)();
     this.#needed.savingEpoch(dirs.snapshots, "currentEpoch", found.current)();
-    this.#marker.epochSaved(found.current);
+    this.#marker.enterEpoch(found.current);
     this.#needed.includeMyid(this.#options.dataDir);
     return found;
   }
@@ -623,12 +623,21 @@ export class Store {
         epochs.save(which, epoch, (fault) => {
           saved();
           if (fault !== null) this.#fail(fault);
-          else if (which === "currentEpoch") this.#established(epoch);
+          else if (which === "currentEpoch") this.#established();
           done(fault);
         });
       });
     if (which === "acceptedEpoch") save();
-    else commit.afterDurable(commit.appended, save);
+    else commit.afterDurable(commit.appended, () => this.#markEpoch(epoch, save));
+  }
+
+  /** A mark below `currentEpoch` does not count, so a crash must not leave that file ahead of it. */
+  #markEpoch(epoch: Epoch, done: () => void): void {
+    this.#marker.whenIdle(() => {
+      this.#marker.enterEpoch(epoch);
+      if (this.#behind === "no") this.#keepMark();
+      this.#marker.whenIdle(done);
+    });
   }
 
   /**
@@ -668,9 +677,8 @@ export class Store {
     });
   }
 
-  #established(epoch: Epoch): void {
+  #established(): void {
     this.emptiness.end();
-    this.#marker.epochSaved(epoch);
     this.#caughtUp();
     this.#keepMark();
   }
