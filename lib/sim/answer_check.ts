@@ -92,6 +92,7 @@ export class AnswerCheck {
   readonly #gaveUpAt = new Map<string, Millis>();
   /** By the client's name: the end on which it has last written. */
   readonly #latestEnds = new Map<string, SimLink>();
+  readonly #closedByServer = new WeakSet<SimLink>();
   readonly #members = new Map<Node, Member>();
 
   constructor(cluster: Cluster, sessions: SessionJudge, violation: (what: string) => void) {
@@ -107,7 +108,7 @@ export class AnswerCheck {
     };
     internet.tap = (end, bytes) => {
       tap?.(end, bytes);
-      if (end.local.host.startsWith(CLIENT_NETWORK)) this.#latestEnds.set(end.proc.name, end);
+      if (end.local.host.startsWith(CLIENT_NETWORK)) this.#clientWrites(end);
       const connection = this.#connections.get(end);
       if (connection) this.#written(connection, bytes);
     };
@@ -159,6 +160,15 @@ export class AnswerCheck {
         if (op === OpCode.closeSession) return this.#forget(end, connection);
       }
     }
+  }
+
+  #clientWrites(end: SimLink): void {
+    const { name } = end.proc;
+    const former = this.#latestEnds.get(name) ?? end;
+    this.#latestEnds.set(name, end);
+    // After a reset, too, an unanswered handshake may still be on its way to the leader.
+    const isAbandoned = former.other.writes === 0 && !this.#closedByServer.has(former.other);
+    if (former !== end && isAbandoned) this.#gaveUpAt.set(name, this.#now);
   }
 
   #opened({ proc, other }: SimLink): Connection | null {
@@ -230,6 +240,7 @@ export class AnswerCheck {
   /** The end that closes first decides who has left whom. */
   #closing(end: SimLink): void {
     const serverEnd = end.local.host.startsWith(CLIENT_NETWORK) ? end.other : end;
+    if (end === serverEnd) this.#closedByServer.add(end);
     if (end !== serverEnd && serverEnd.writes === 0 && end.isDropped) {
       this.#gaveUpAt.set(end.proc.name, this.#now);
     }
