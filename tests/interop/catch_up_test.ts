@@ -86,7 +86,8 @@ for (const kind of rows(["3.4.14", "3.6.4", "3.9.6", "3.10.0"], ["3.6.4"])) {
           await failsAtTrunc(story, 1);
           await (ends ? story.start(1) : story.serve(1));
           await story.write([1], "/after");
-          await story.restart(1);
+          // After a restart, 3.4 would have its old snapshot again (quorum.md 6.11).
+          if (ends) await story.restart(1);
         },
         rows: each(1, 2),
       });
