@@ -1,5 +1,5 @@
 // The steps by which a running server writes missing files anew (storage.md 8.2), on a store that
-// only records them. Whole servers are in peer/removed_files_test.ts.
+// only records them. Whole servers are in system/peer/removed_files_test.ts.
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";

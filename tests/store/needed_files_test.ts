@@ -1,5 +1,5 @@
 // Which files count as missing while a server runs (storage.md 8.2). Whole servers are in
-// peer/removed_files_test.ts.
+// system/peer/removed_files_test.ts.
 
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";

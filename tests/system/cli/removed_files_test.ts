@@ -1,5 +1,5 @@
 // Files that go from a real disk while the server runs, the rehearsal beside such a server, and the
-// command that `status` names after a loss. tests/peer/removed_files_test.ts has the seeded cases.
+// command that `status` names after a loss. system/peer/removed_files_test.ts has seeded cases.
 
 import assert from "node:assert/strict";
 import * as fs from "node:fs";

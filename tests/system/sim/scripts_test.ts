@@ -7,9 +7,9 @@ import { join } from "node:path";
 import process from "node:process";
 import { describe, it } from "node:test";
 import { fileURLToPath } from "node:url";
-import { parseScript, runScript, scriptText } from "../../lib/sim/script.ts";
+import { parseScript, runScript, scriptText } from "../../../lib/sim/script.ts";
 
-const FOLDER = fileURLToPath(new URL("../../fixtures/scripts", import.meta.url));
+const FOLDER = fileURLToPath(new URL("../../../fixtures/scripts", import.meta.url));
 const FILES = readdirSync(FOLDER).filter((name) => name.endsWith(".txt")).sort();
 const isUpdated = process.env.UPDATE === "1";
 

@@ -4,16 +4,16 @@
 
 import assert from "node:assert/strict";
 import { it } from "node:test";
-import { atOnce } from "../../lib/base/steps.ts";
-import { GOOD_DISK, SimDisk } from "../../lib/sim/disk.ts";
+import { atOnce } from "../../../lib/base/steps.ts";
+import { GOOD_DISK, SimDisk } from "../../../lib/sim/disk.ts";
 import {
   FILES_GONE,
   FILES_NOT_WRITTEN,
   FILES_WRITTEN,
-} from "../../lib/server/store/file_keeper.ts";
-import { planPurge } from "../../lib/server/store/retention.ts";
-import { survey } from "../../lib/server/store/survey.ts";
-import { forEach, ROLES, SEEDS, Story } from "./file_story.ts";
+} from "../../../lib/server/store/file_keeper.ts";
+import { planPurge } from "../../../lib/server/store/retention.ts";
+import { survey } from "../../../lib/server/store/survey.ts";
+import { forEach, ROLES, SEEDS, Story } from "../../peer/file_story.ts";
 
 const junk = (bytes) => bytes.map((byte, at) => at < 16 ? byte : byte ^ 0x55);
 
