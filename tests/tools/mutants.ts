@@ -47,7 +47,7 @@ const observerTells = (membership: string): Mutant["changes"] => [
 
 /** Two places wait for the log, and one of them is enough, so a mutant must change both. */
 const EPOCH_DOES_NOT_WAIT = [
-  "else commit.afterDurable(commit.appended, save);",
+  "else commit.afterDurable(commit.appended, () => this.#markEpoch(epoch, save));",
   "else save();",
   "server/store/store.ts",
 ] as const;
